@@ -46,7 +46,7 @@ func (a *API) inspectService(w http.ResponseWriter, r *http.Request, v *state.Vi
 	if defaults {
 		out.Spec = query.InsertDefaults(out.Spec)
 	}
-	return writeJSON(w, query.WithRun(v, s, out))
+	return writeJSON(w, query.WithVerdict(v, s, out))
 }
 
 func (a *API) createService(w http.ResponseWriter, r *http.Request, sent wireSpec, body []byte) error {

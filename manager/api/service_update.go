@@ -104,6 +104,7 @@ func rollbackWarnings(v *state.View, changes []state.Change) (warnings []string)
 	for _, c := range changes {
 		if s, ok := c.Object().(*state.Service); ok && query.Deref(s.UpdateStatus).State == swarm.UpdateStateRollbackStarted {
 			warnings = append(warnings, control.RollbackWarnings(v, v, s)...)
+			warnings = append(warnings, control.RestartRollbackWarnings(v, s)...)
 		}
 	}
 	return warnings

@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/docker/docker/api/types/swarm"
-
 	"shoal/api/assignment"
 	"shoal/raftstore/state"
 )
@@ -49,9 +47,8 @@ func overlayKeyDue(v *state.View, now time.Time) (wait time.Duration, known bool
 // awaitsNode reports whether a node without a session may still be serving. A new key would cut off all its traffic.
 func awaitsNode(v *state.View, now time.Time) bool {
 	for n := range v.Nodes() {
-		isConnected := n.Status.State == swarm.NodeStateReady && n.Status.Message == "" && !n.Restarting
 		isGone := n.Left || !n.DownSince.IsZero() && now.Sub(n.DownSince) > maxKeyDelay
-		if !isConnected && !isGone {
+		if !n.Connected() && !isGone {
 			return true
 		}
 	}

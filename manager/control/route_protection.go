@@ -13,9 +13,9 @@ import (
 	"shoal/raftstore/state"
 )
 
-// protectionWarnings looks up a request for each route that the rollback of s removes or restores, as a proxy
+// LostProtections looks up a request for each route that the rollback of s removes or restores, as a proxy
 // would before and after it, and reports where more clients get through.
-func protectionWarnings(before, after *state.View, s *state.Service) (warnings []string) {
+func LostProtections(before, after *state.View, s *state.Service) (warnings []string) {
 	old := query.Deref(before.Service(s.ID))
 	removed := withoutRoutes(old.ActiveRoutes, s.ActiveRoutes)
 	restored := withoutRoutes(s.ActiveRoutes, old.ActiveRoutes)
@@ -28,7 +28,7 @@ func protectionWarnings(before, after *state.View, s *state.Service) (warnings [
 		if !isInStack(from) || !isInStack(to) {
 			continue
 		}
-		if lost := lostProtections(from.route, to.route); len(lost) > 0 {
+		if lost := describeLosses(from.route, to.route); len(lost) > 0 {
 			warnings = append(warnings, fmt.Sprintf("service %s: the rollback %s of route %s: if that is not intended, protect the route again",
 				to.service.Spec.Name, strings.Join(lost, " and "), changed.Match()))
 		}
@@ -37,8 +37,8 @@ func protectionWarnings(before, after *state.View, s *state.Service) (warnings [
 	return slices.Compact(warnings)
 }
 
-// lostProtections says how a route admits more clients than the one that it replaces.
-func lostProtections(from, to *ingress.Route) (lost []string) {
+// describeLosses says how a route admits more clients than the one that it replaces.
+func describeLosses(from, to *ingress.Route) (lost []string) {
 	if reachesTasks := to.Port != 0; !reachesTasks {
 		return nil
 	}

@@ -82,6 +82,7 @@ func (p *Proposal) Accept(v *state.View, old *state.Service) ([]state.Change, er
 
 func (a *admission) changes() []state.Change {
 	if a.old == nil {
+		a.Trial = a.firstTrial(a.view)
 		return firstRevision(a.Service, a.Run, a.view.DefaultsFor(nil, &a.Spec, a.Run), a.Now)
 	}
 	if a.Restored {

@@ -11,6 +11,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/ingress"
 	"shoal/api/runspec"
 	"shoal/internal/apierr"
@@ -90,11 +91,19 @@ func (p *Proposal) revise(v *state.View, old *state.Service) []state.Change {
 	s.RouteGeneration = routeGeneration(v, old, s.ActiveRoutes)
 	same := identical(old, s) && state.SameJSON(v.RunOf(old), run) && v.Revision(s.ID, s.Revision) != nil
 	same = same && !p.revisesRoutes(v, old)
-	if same && (!state.SameJSON(s.Settings(), old.Settings()) || !state.SameJSON(s.ActiveRoutes, old.ActiveRoutes)) {
+	hasOtherRoutes := !state.SameJSON(s.ActiveRoutes, old.ActiveRoutes)
+	if hasOtherRoutes && !p.Automatic {
+		s.LostProtections = nil
+	}
+	if same && (!state.SameJSON(s.Settings(), old.Settings()) || hasOtherRoutes) {
 		kept := *s // settings alone are no update: what is under way, or can be rolled back, stays so
 		kept.Service = old.Service
 		if query.UpdateFailed(old) != "" && old.PreviousSpec == nil { // an automatic rollback would count as the result of this change
 			kept.UpdateStatus = s.UpdateStatus
+		}
+		if hasOtherRoutes && v.VerdictOf(old).Is(api.VerdictFailed) { // they may be the correction
+			kept.UpdateStatus = s.UpdateStatus
+			kept.Trial = retriedTrial(v, old, p.Now)
 		}
 		return []state.Change{state.Put(&kept)}
 	}
@@ -109,6 +118,10 @@ func (p *Proposal) revise(v *state.View, old *state.Service) []state.Change {
 	}
 	revision = append(revision, recordRoutes(v, old, s, run)...)
 	p.updateRollout(v, old, s)
+	s.Trial = p.nextTrial(v, old, s)
+	if isNewVersion := s.Trial != nil && s.Trial != old.Trial; isNewVersion {
+		s.LostProtections = nil
+	}
 	return append([]state.Change{state.Put(s)}, revision...)
 }
 

@@ -43,6 +43,9 @@ func undoUpdate(base, v *state.View, s state.Service) []state.Change {
 	status := *s.UpdateStatus
 	status.Message = update.WithWarnings(status.Message, append(warnings, RollbackWarnings(base, v, &s)...))
 	s.UpdateStatus = &status
+	if v.HasLevel(state.LevelVerdicts) {
+		s.LostProtections = LostProtections(base, v, &s)
+	}
 	history := recordRoutes(v, failed, &s, revision.Run)
 	changes := append([]state.Change{state.Put(&s), state.Put(revision)}, history...)
 	if err := a.checkDriver(changes); errdefs.IsConflict(err) {
@@ -99,5 +102,5 @@ func RollbackWarnings(before, v *state.View, s *state.Service) (warnings []strin
 	for _, reason := range inactiveRoutes(v, s, wanted) {
 		warnings = append(warnings, "service "+s.Spec.Name+": "+reason)
 	}
-	return append(warnings, protectionWarnings(before, v, s)...)
+	return append(warnings, LostProtections(before, v, s)...)
 }

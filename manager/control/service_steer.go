@@ -60,7 +60,9 @@ func Resume(v *state.View, s *state.Service, now time.Time) ([]state.Change, err
 	default:
 		return nil, nil
 	}
-	return withStatus(s, status, now), nil
+	resumed := *s
+	resumed.Trial = resumedTrial(v, s, now)
+	return withStatus(&resumed, status, now), nil
 }
 
 // Abort takes an update back: all tasks that it replaced are replaced again, as

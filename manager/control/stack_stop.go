@@ -20,7 +20,7 @@ func PlanStackStop(v *state.View, name string, now time.Time) ([]state.Change, e
 		return nil, apierr.Conflict(`stack %s is %s: stop it when that has ended; see "shoal why %[1]s"`, name, phase)
 	}
 	for s := range v.ServicesOfStack(name) {
-		if err := checkStoppable(v, s, now); err != nil {
+		if err := checkStoppable(v, s, phase, now); err != nil {
 			return nil, err
 		}
 	}
@@ -34,13 +34,13 @@ func PlanStackStop(v *state.View, name string, now time.Time) ([]state.Change, e
 	return changes, nil
 }
 
-func checkStoppable(v *state.View, s *state.Service, now time.Time) error {
+func checkStoppable(v *state.View, s *state.Service, phase stackspec.Phase, now time.Time) error {
 	name := s.Spec.Name
 	switch {
 	case s.Stopped:
 	case s.Rollout.TwoSets():
 		return apierr.Conflict(`service %s runs two versions: finish that update with "shoal service promote %[1]s" or "shoal service abort %[1]s"`, name)
-	case update.Active(s):
+	case update.Active(s) && phase != stackspec.Failed: // that update may never end
 		return apierr.Conflict(`service %s is being updated: wait for that, or run "shoal service pause %[1]s"`, name)
 	case query.IsJob(s.Spec.Mode) && !v.JobPolicy(s).Scheduled():
 		if progress, _ := query.Judge(v, s, now); !progress.Converged && !progress.Failed {

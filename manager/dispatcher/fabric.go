@@ -309,6 +309,7 @@ func (s scope) service(id string) (assignment.Service, bool) {
 	during := transitionOf(s.view, stored)
 	service.HoldTime = during.holdTime
 	service.FormerPorts = during.formerPorts
+	service.Expected = during.expected
 	if networkID := namingNetwork(s.view, stored); networkID != "" {
 		service.Networks, service.DNSRR, service.Hosts = []assignment.ServiceNetwork{{NetworkID: networkID}}, true, servingHosts(s.view, id)
 	}

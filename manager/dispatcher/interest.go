@@ -74,6 +74,10 @@ func (h *hub) fabricLocked(events []state.Event) {
 			older, _ := e.Old.(*state.Stack)
 			newer, _ := e.New.(*state.Stack)
 			h.stackLocked(older, newer)
+		case *state.Verdict:
+			older, _ := e.Old.(*state.Verdict)
+			newer, _ := e.New.(*state.Verdict)
+			h.verdictLocked(older, newer)
 		case *state.VolumeOperation:
 			older, _ := e.Old.(*state.VolumeOperation)
 			newer, _ := e.New.(*state.VolumeOperation)

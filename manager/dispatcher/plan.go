@@ -25,6 +25,7 @@ func planNodes(v *state.View, opened []Opened, described []Description, revived 
 	d := nodeDrafts(v)
 	for _, o := range opened {
 		d.edit(o.NodeID, func(n *state.Node) {
+			markReady(v, n, now)
 			applyOpened(n, o, now)
 			if storesCapabilities(v) {
 				n.Capabilities = o.Capabilities
@@ -38,13 +39,12 @@ func planNodes(v *state.View, opened []Opened, described []Description, revived 
 		d.edit(x.NodeID, func(n *state.Node) { describe(n, x.Description) })
 	}
 	for _, id := range revived {
-		d.edit(id, func(n *state.Node) { markReady(n, now) })
+		d.edit(id, func(n *state.Node) { markReady(v, n, now) })
 	}
 	return d.changes()
 }
 
 func applyOpened(n *state.Node, o Opened, now time.Time) {
-	markReady(n, now)
 	if n.Boot != o.Boot {
 		n.Boot, n.BootedAt, n.Restarting = o.Boot, now.UTC().Round(0), false
 	}
@@ -75,12 +75,19 @@ func describe(n *state.Node, d swarm.NodeDescription) {
 	n.Description = d
 }
 
-func markReady(n *state.Node, now time.Time) {
+func setReachable(v *state.View, n *state.Node, isReachable bool) {
+	if v.HasLevel(state.LevelVerdicts) {
+		n.Reachable = &isReachable
+	}
+}
+
+func markReady(v *state.View, n *state.Node, now time.Time) {
 	if n.Status.State == swarm.NodeStateDown {
 		n.ReturnedAt = now.UTC().Round(0)
 	}
 	n.Status.State = swarm.NodeStateReady
 	n.Status.Message = ""
+	setReachable(v, n, true)
 	n.DownSince = time.Time{}
 	n.Left = false
 }
@@ -124,6 +131,7 @@ func planUnreachable(v *state.View, ids []string, message string, confirmed conf
 	for _, id := range ids {
 		d.edit(id, func(n *state.Node) {
 			n.Status.Message = message
+			setReachable(v, n, false)
 			markStale(v, n, confirmed)
 		})
 	}

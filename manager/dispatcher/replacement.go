@@ -53,19 +53,21 @@ func mountsAll(t *state.Task, volumes []state.TaskVolume) bool {
 	return true
 }
 
-// steadySince keeps the engine's confirmation of an early health check from restarting the monitor period.
+// steadySince keeps the engine's confirmation of an early health check, and a count of kills, from restarting the monitor period.
 // isChanged says that an earlier status of the same batch has changed t.
 func steadySince(t *state.Task, next taskstate.Status, isChanged bool) time.Time {
-	if !t.Status.Provisional && t.SteadySince.IsZero() {
+	hasNews := t.Status.Provisional || t.Status.OOMKills != next.OOMKills
+	if !hasNews && t.SteadySince.IsZero() {
 		return time.Time{}
 	}
 	confirmed := t.Status
 	confirmed.Provisional = false
+	confirmed.OOMKills = next.OOMKills
 	switch {
 	case !reflect.DeepEqual(confirmed, next):
 		return time.Time{}
-	case t.Status.Provisional && !isChanged:
-		return t.UpdatedAt
+	case hasNews && !isChanged:
+		return t.ChangedAt()
 	}
 	return t.SteadySince
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
+	"shoal/api/assignment"
 	"shoal/api/ingress"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
@@ -15,7 +17,7 @@ import (
 )
 
 const (
-	// creationTime is how soon after a service the tasks of its first release are created.
+	// creationTime is how soon after a service the tasks of its first release are created. It stands in for a missing verdict.
 	creationTime = time.Minute
 	// moveStartTime is how long requests wait for a moved task to start, as for a sleeping service.
 	moveStartTime = time.Minute
@@ -28,7 +30,11 @@ func isNewRelease(v *state.View, t *state.Task) bool {
 	if !s.Routed() || t.Revision != s.Revision {
 		return false
 	}
-	isFirst := t.CreatedAt.Sub(s.CreatedAt) < creationTime && !slotHasServed(v, t)
+	isFirst := t.CreatedAt.Sub(s.CreatedAt) < creationTime
+	if verdict := v.VerdictOf(s); verdict != nil {
+		isFirst = verdict.Previous == 0 && (verdict.Is(api.VerdictPending) || verdict.Is(api.VerdictFailed))
+	}
+	isFirst = isFirst && !slotHasServed(v, t)
 	return isFirst || updateState(s) == swarm.UpdateStateUpdating
 }
 
@@ -52,6 +58,7 @@ func updateState(s *state.Service) swarm.UpdateState {
 type transition struct {
 	holdTime    time.Duration
 	formerPorts map[string]uint16
+	expected    *assignment.Expectation
 }
 
 // transitionOf accepts a nil service.
@@ -59,7 +66,15 @@ func transitionOf(v *state.View, s *state.Service) transition {
 	if !s.Routed() {
 		return transition{}
 	}
-	return transition{holdTime: max(holdTime(v, s), volumeHoldTime(v, s)), formerPorts: formerPorts(v, s)}
+	return transition{holdTime: max(holdTime(v, s), volumeHoldTime(v, s)), formerPorts: formerPorts(v, s), expected: s.Expectation(v.Verdict(s.ID))}
+}
+
+// verdictLocked resends a service whose expectation has changed.
+func (h *hub) verdictLocked(older, newer *state.Verdict) {
+	service := h.view.Service(cmp.Or(newer, older).ServiceID)
+	if service.Routed() && !reflect.DeepEqual(service.Expectation(older), service.Expectation(newer)) {
+		h.each(true, nil, func(s *session) { touch(&s.mail.fabric.services, service.ID) })
+	}
 }
 
 // holdTime allows for the old task to finish its requests and to stop, and for the new one to listen.
@@ -118,7 +133,8 @@ func (h *hub) volumeOperationLocked(older, newer *state.VolumeOperation) {
 // for a task that follows a crash.
 func moveHoldTime(v *state.View, t *state.Task) time.Duration {
 	isStopping := t.Desired == taskstate.Shutdown && t.Status.State == taskstate.Running
-	isStarting := t.Desired <= taskstate.Running && t.Status.State < taskstate.Running && !t.MissedPortCheck()
+	isFailing := t.MissedPortCheck() || t.Status.Response != 0
+	isStarting := t.Desired <= taskstate.Running && t.Status.State < taskstate.Running && !isFailing
 	isMoving := isStopping || isStarting && followsStoppedTask(v, t)
 	if !isMoving {
 		return 0

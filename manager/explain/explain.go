@@ -230,6 +230,7 @@ func converged(v *state.View, s *state.Service, now time.Time) bool {
 // explainUpdate says what has become of the service's update, unless that went
 // well: of one that was rolled back nothing else tells once all tasks run.
 func explainUpdate(v *state.View, s *state.Service, calm bool, why *finding) {
+	explainVerdict(v, s, why)
 	u := s.UpdateStatus
 	if u == nil || u.State == swarm.UpdateStateUpdating || u.State == swarm.UpdateStateCompleted {
 		return

@@ -31,6 +31,9 @@ func explainProbe(v *state.View, t *state.Task, why *finding) bool {
 
 func probeRemedy(t *state.Task) string {
 	logs := "check the logs: " + logsCommand(t)
+	if t.Status.Response != 0 {
+		return "if that response is intended, set the route option port_check to off; otherwise " + logs
+	}
 	switch t.Status.Cause() {
 	case taskstate.ReasonProbeRefused:
 		return "check the probe's port, and that the program listens on all addresses and not only on 127.0.0.1; " +

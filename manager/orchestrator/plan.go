@@ -248,7 +248,8 @@ func (p *planner) update(slots []*slot) {
 			}
 		}
 	}
-	step := update.Next(p.withPortRollback(seen), seen, p.now)
+	step, verdict := update.Decide(p.view, p.svc, seen, p.now)
+	p.other = append(p.other, verdict...)
 	for _, i := range step.Replace {
 		if p.full() {
 			break

@@ -5,6 +5,7 @@ import (
 
 	"shoal/api/rollout"
 	"shoal/internal/taskstate"
+	"shoal/manager/orchestrator/update"
 	"shoal/raftstore/state"
 )
 
@@ -61,6 +62,10 @@ func (p *planner) twoSets(slots []*slot) {
 	p.use(&older, nil)
 	oldSlots = p.planSet(oldSlots, r.Pending())
 	p.use(&newer, nil)
+	if until := update.AwaitsBaseline(p.view, p.svc, p.now); !until.IsZero() {
+		p.wake(until)
+		return
+	}
 	p.fillBeside(newSlots, oldSlots)
 	p.planSet(newSlots, !r.Pending())
 }

@@ -24,6 +24,8 @@ func touched(v *state.View, events []state.Event, ids map[string]bool) {
 			ids[o.ID] = true
 		case *state.Job:
 			ids[o.ServiceID] = true
+		case *state.Verdict:
+			ids[o.ServiceID] = true
 		case *state.JobRun:
 			ids[o.ServiceID] = true
 		case *state.Task:

@@ -29,8 +29,11 @@ func AnonymousDataAdvice(service string, d *taskstate.AnonymousData) (cause, fix
 // taskWarning returns api.Task.Warning.
 func taskWarning(v *state.View, t *state.Task) string {
 	d := t.Status.Anonymous
-	if d == nil || t.Status.State.Terminal() {
+	switch {
+	case t.Status.State.Terminal():
 		return ""
+	case d == nil:
+		return isolationWarning(v, t)
 	}
 	service := Deref(v.Service(t.ServiceID)).Spec.Name
 	cause, fix := AnonymousDataAdvice(service, d)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/converge"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
@@ -27,10 +28,9 @@ func Judge(v *state.View, s *state.Service, now time.Time) (p stackspec.Progress
 		return stackspec.Progress{ID: s.ID, Name: s.Spec.Name, Running: ServiceStatus(v, s).RunningTasks, Message: "its stack is stopped", Stopped: true}, due
 	}
 	j := judge{view: v, service: s, now: now, same: map[uint64]bool{}}
-	r := converge.Evaluate(converge.Service{
-		Spec: &s.Spec, JobStatus: s.JobStatus, UpdatedAt: j.changedAt(), Baseline: j.baseline(), PeersUpSince: j.peersUpSince,
-	}, j.tasks, now)
+	r := j.evaluate()
 	p = stackspec.Progress{ID: s.ID, Name: s.Spec.Name, Running: r.Running, Desired: r.Desired, Message: cmp.Or(j.updateFailure(), r.Failure)}
+	p.Verdict = v.VerdictOf(s)
 	if s.Rollout.TwoSets() {
 		p.Rollout = s.Rollout
 	}
@@ -40,6 +40,10 @@ func Judge(v *state.View, s *state.Service, now time.Time) (p stackspec.Progress
 	case s.Rollout.Pending():
 		r.Desired = uint64(s.Rollout.NewTasks(s.Replicas())) //nolint:gosec // not negative
 		p.Message = rolloutProgress(s, j.progress(r))
+	case p.Verdict.InDoubt():
+		p.Message = p.Verdict.Message
+	case s.ComparesResponses() && p.Verdict.Is(api.VerdictPending):
+		p.Message = j.progress(r)
 	case r.Converged && (converge.IsJob(&s.Spec) || !j.updating()):
 		p.Converged = true
 		if r.Recurring && !converge.Periodic(&s.Spec) {
@@ -49,6 +53,19 @@ func Judge(v *state.View, s *state.Service, now time.Time) (p stackspec.Progress
 		p.Message = j.progress(r)
 	}
 	return withJobResult(v, s, p), r.Due
+}
+
+// Convergence is the part of Judge that looks only at the tasks.
+func Convergence(v *state.View, s *state.Service, now time.Time) converge.Result {
+	j := judge{view: v, service: s, now: now, same: map[uint64]bool{}}
+	return j.evaluate()
+}
+
+func (j *judge) evaluate() converge.Result {
+	s := j.service
+	return converge.Evaluate(converge.Service{
+		Spec: &s.Spec, JobStatus: s.JobStatus, UpdatedAt: j.changedAt(), Baseline: j.baseline(), PeersUpSince: j.peersUpSince,
+	}, j.tasks, j.now)
 }
 
 const exitsWithZero = `its task exits with 0 and is restarted; set restart: "no" to run it once`
@@ -207,6 +224,9 @@ func (j *judge) updateFailure() string {
 	if text == "" {
 		return ""
 	}
+	if verdict := FailedVerdict(j.view, j.service); verdict != nil && verdict.Reason.OfResponses() {
+		return verdict.Message
+	}
 	switch t := j.view.Task(update.FailedTask(j.service)); {
 	case t == nil:
 	case t.Status.State == taskstate.Complete:
@@ -264,7 +284,7 @@ func JudgeAll(v *state.View, services []*state.Service, since, now time.Time) (o
 	for _, s := range services {
 		p, due := Judge(v, s, now)
 		out.Due = controller.Earlier(out.Due, due)
-		if p.Converged {
+		if p.Converged || wasDownBefore(v, s) {
 			continue
 		}
 		blame := 2
@@ -282,6 +302,11 @@ func JudgeAll(v *state.View, services []*state.Service, since, now time.Time) (o
 		}
 	}
 	return out
+}
+
+func wasDownBefore(v *state.View, s *state.Service) bool {
+	stack := v.Stack(s.Spec.Labels[stackspec.Label])
+	return stack != nil && slices.Contains(stack.DownBefore, s.ID)
 }
 
 // LastTask returns a service's last failed task, or else the last one that is not ready, or else the

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/docker/docker/api/types/swarm"
-
 	"shoal/api"
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
@@ -20,7 +18,7 @@ func Maintenance(v *state.View, n *state.Node, peers []Peer) api.Maintenance {
 	peer := PeerOf(peers, n.ID)
 	out := api.Maintenance{
 		Restore: n.Maintenance, Volumes: movableVolumes(v, n),
-		Ready: n.Status.State == swarm.NodeStateReady && n.Status.Message == "" && !n.Restarting && (peer == nil || peer.Answers()),
+		Ready: n.Connected() && (peer == nil || peer.Answers()),
 	}
 	others := 0
 	for _, p := range peers {

@@ -117,12 +117,19 @@ func isDown(v *state.View, nodeID string) bool {
 }
 
 // WithRun adds to a service what its specs in Docker's form cannot say.
-func WithRun(v *state.View, s *state.Service, out swarm.Service) any {
+func WithRun(v *state.View, s *state.Service, out swarm.Service) any { return extend(v, s, out, nil) }
+
+// WithVerdict is WithRun for a single service. Lists are cached by the versions of their services, which a verdict does not change.
+func WithVerdict(v *state.View, s *state.Service, out swarm.Service) any {
+	return extend(v, s, out, v.VerdictOf(s))
+}
+
+func extend(v *state.View, s *state.Service, out swarm.Service, verdict *api.Verdict) any {
 	run, previous, settings := v.RunOf(s), v.PreviousRunOf(s), s.Settings()
-	if run == nil && previous == nil && s.Rollout == nil && reflect.ValueOf(settings).IsZero() {
+	if run == nil && previous == nil && s.Rollout == nil && verdict == nil && reflect.ValueOf(settings).IsZero() {
 		return &out
 	}
-	w := api.Service{Service: out, Spec: api.ServiceSpec{ServiceSpec: out.Spec, Run: run, Settings: settings}, Rollout: s.Rollout}
+	w := api.Service{Service: out, Spec: api.ServiceSpec{ServiceSpec: out.Spec, Run: run, Settings: settings}, Rollout: s.Rollout, Verdict: verdict}
 	if out.PreviousSpec != nil {
 		w.PreviousSpec = &api.ServiceSpec{ServiceSpec: *out.PreviousSpec, Run: previous}
 	}

@@ -19,6 +19,7 @@ func PresentStack(v *state.View, name string, now time.Time) *stackspec.Stack {
 	converged, failed := true, false
 	for s := range v.ServicesOfStack(name) {
 		p, _ := Judge(v, s, now)
+		p.DownBefore = !p.Converged && wasDownBefore(v, s)
 		out.Services = append(out.Services, p)
 		converged, failed = converged && p.Converged, failed || p.Failed
 		if s.UpdatedAt.After(out.UpdatedAt) {

@@ -34,6 +34,9 @@ type servedKey struct {
 func (h *hosts) requests(_ context.Context, nodeID string) (report usage.Report, _ error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.site != nil && nodeID == "h1" {
+		return h.site.report(h.store.View()), nil
+	}
 	for s := range h.store.View().ServicesRouted() {
 		if !s.Rollout.Pending() || h.rate == 0 {
 			continue

@@ -67,7 +67,7 @@ func (c *cluster) elect() {
 			Agent:        func(string) volumerpc.Agent { return c.hosts },
 			HostNetworks: func(context.Context) []allocator.HostNetwork { return c.hostNetworks },
 		},
-		API: managerapi.Config{Record: func(_ context.Context, what string) error {
+		API: managerapi.Config{Nodes: c.hosts, Record: func(_ context.Context, what string) error {
 			c.audit = append(c.audit, what)
 			return nil
 		}},

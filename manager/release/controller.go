@@ -89,7 +89,7 @@ func markTouched(v *state.View, events []state.Event, dirty map[string]bool) {
 			} else {
 				unattributed = true
 			}
-		case *state.JobRun, *state.VolumeOperation, *state.Node:
+		case *state.JobRun, *state.VolumeOperation, *state.Node, *state.Verdict:
 			unattributed = true
 		case *state.PersistentVolume:
 			volumes = volumes || e.New == nil

@@ -38,6 +38,8 @@ type hosts struct {
 	slowChecks bool // running tasks do not confirm the ports of new routes
 	rate       int  // requests per second for each routed service, through each node
 	served     map[servedKey]usage.Counts
+	site       *site // optional
+	copiesHang bool
 }
 
 func (h *hosts) locked(f func()) {
@@ -51,8 +53,11 @@ func (h *hosts) work(ctx context.Context) error {
 		return time.Now(), h.store.Update(ctx, func(v *state.View) (changes []state.Change, _ error) {
 			h.mu.Lock()
 			defer h.mu.Unlock()
+			h.site.serveSecond(v)
 			for old := range v.Tasks() {
-				if to := h.nextState(v, old); to != old.Status.State {
+				if status := h.site.checkStart(v, old); status != nil {
+					changes = append(changes, withStatus(old, *status)...)
+				} else if to := h.nextState(v, old); to != old.Status.State {
 					t := *old
 					t.Status = taskstate.Status{State: to, At: time.Now(), ContainerID: t.ID}
 					if to == taskstate.Failed {
@@ -71,6 +76,15 @@ func (h *hosts) work(ctx context.Context) error {
 			return changes, nil
 		})
 	})
+}
+
+func withStatus(old *state.Task, status taskstate.Status) []state.Change {
+	if old.Status.Message == status.Message {
+		return nil
+	}
+	t := *old
+	t.Status = status
+	return []state.Change{state.Put(&t)}
 }
 
 func (h *hosts) confirmsRoutes(s *state.Service, t *state.Task) bool {
@@ -162,7 +176,13 @@ func (h *hosts) Copy(ctx context.Context, r volumerpc.CopyRequest, _ volumerpc.R
 }
 
 func (h *hosts) Snapshot(ctx context.Context, r volumerpc.SnapshotRequest, _ volumerpc.Report) (volumerpc.Result, error) {
-	if err := backoff.Pause(ctx, time.Second); err != nil {
+	takes := time.Second
+	h.locked(func() {
+		if h.copiesHang {
+			takes = 100 * time.Hour
+		}
+	})
+	if err := backoff.Pause(ctx, takes); err != nil {
 		return volumerpc.Result{}, err
 	}
 	h.mu.Lock()

@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/notify"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
@@ -91,4 +92,51 @@ func TestRenameOnASingleWriterClaimSuggestsOnlyPrune(t *testing.T) {
 			t.Error(refusal)
 		}
 	})
+}
+
+func TestARenameWithANewTagIsRefused(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.changeStack("", writer("shop_db"))
+		next := writer("shop_store")
+		next.Spec.Services[0].TaskTemplate.ContainerSpec.Image = "db:1.1"
+		c.refused(shopStack, next, "both would write to it")
+	})
+}
+
+func TestTwoWritersAfterARenameAreAProblem(t *testing.T) {
+	tuned := writer("shop_store")
+	tuned.Spec.Services[0].TaskTemplate.ContainerSpec.Args = []string{"--cache=1G"}
+	allowed, both := tuned, writer("shop_db")
+	allowed.AllowSecondWriter = true
+	both.Spec.Services = append(both.Spec.Services, tuned.Spec.Services...)
+	labeled := writer("shop_store").Spec.Services[0]
+	labeled.Labels = map[string]string{stackspec.Label: "shop"}
+	for name, test := range map[string]struct {
+		deploys   []stackspec.Deploy
+		isProblem bool
+	}{
+		"docker stack deploy": {isProblem: true},
+		"another command":     {[]stackspec.Deploy{tuned}, true},
+		"allowed":             {[]stackspec.Deploy{allowed, tuned}, false},
+		"allowed afterwards":  {[]stackspec.Deploy{tuned, allowed}, false},
+		"defined together":    {[]stackspec.Deploy{tuned, both}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runWithMesh(t, func(c *cluster) {
+				c.post(shopStack, writer("shop_db"))
+				if test.deploys == nil {
+					c.post("/services/create", labeled)
+				}
+				for _, d := range test.deploys {
+					c.post(shopStack, d)
+				}
+				c.wait(time.Minute)
+				if test.isProblem {
+					c.runFix(c.problem(notify.TwoWriters).Fix)
+					c.equal("services", c.services(), "store=db:1")
+				}
+				c.equal("problem", c.problem(notify.TwoWriters).Summary, "")
+			})
+		})
+	}
 }

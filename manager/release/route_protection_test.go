@@ -1,11 +1,14 @@
 package release_test
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
+	"shoal/api"
 	"shoal/api/ingress"
+	"shoal/api/notify"
 	"shoal/api/stackspec"
 )
 
@@ -81,4 +84,26 @@ func TestRollbackReportsARouteThatMovesToAnOpenService(t *testing.T) {
 		})
 		c.contains(p.rollBack(c), "service shop_web: the rollback removes the allow list of route a.test")
 	})
+}
+
+func TestAProtectionThatARollbackRemovesIsAProblem(t *testing.T) {
+	restrict := func(s *api.ServiceSpec) {
+		s.TaskTemplate.ContainerSpec.Image = "unlistening"
+		s.Routes[0].Allow = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
+	}
+	for name, fail := range map[string]func(*cluster){
+		"stack":   func(c *cluster) { c.changeStack("", c.webStack("", restrict)) },
+		"service": func(c *cluster) { c.editWeb(restrict) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			runWithMesh(t, func(c *cluster) {
+				c.changeStack("", c.webStack("web:1"))
+				fail(c)
+				c.editWeb(func(s *api.ServiceSpec) { s.Mode.Replicated.Replicas = new(uint64(2)) })
+				c.contains(c.problem(notify.RouteUnprotected).Cause, "removes the allow list of route a.test")
+				c.post(shopStack, c.webStack("web:1"))
+				c.equal("after a deploy", c.problem(notify.RouteUnprotected).Cause, "")
+			})
+		})
+	}
 }

@@ -130,7 +130,7 @@ func (b *balance) takes(info *nodeInfo, d *demand, key revisionKey) bool {
 		at = info.node.ReturnedAt.Add(settleTime)
 	}
 	if info.failing(key, b.now) {
-		at = later(at, info.failedUntil(key, b.now))
+		at = controller.Later(at, info.failedUntil(key, b.now))
 	}
 	if b.now.Before(at) {
 		b.settles = controller.Earlier(b.settles, at)

@@ -10,6 +10,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
+	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
 
@@ -73,7 +74,7 @@ func calmTasks(v *state.View, s *state.Service, now time.Time) (c calm) {
 		}
 		slots[t.Slot] = true
 		c.tasks = append(c.tasks, t)
-		c.until, steady = later(c.until, t.Unmoved.Until), later(steady, steadyAt(t))
+		c.until, steady = controller.Later(c.until, t.Unmoved.Until), controller.Later(steady, steadyAt(t))
 	}
 	want := 1
 	if n := s.Spec.Mode.Replicated.Replicas; n != nil {
@@ -106,13 +107,6 @@ func steadyAt(t *state.Task) time.Time {
 // serves reports whether a task is one that another may take the place of.
 func serves(t *state.Task) bool {
 	return t != nil && t.Desired <= taskstate.Complete && !t.Status.State.Terminal()
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 func lastFailure(tasks []*state.Task) (text string) {

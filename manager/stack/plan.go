@@ -50,14 +50,15 @@ func sorted(v *state.View, stack string) []*state.Service {
 // follow says what has become of a deploy, as soon as that is known. One that has
 // failed and was left as it is may get over it.
 func follow(v *state.View, s *state.Stack, now time.Time, restore Restore) outcome {
-	all := query.JudgeAll(v, sorted(v, s.Name), s.Since, now)
-	deadline := query.DeployDeadline(v, s.Name, s.Since, s.Deadline)
+	services := sorted(v, s.Name)
+	all := query.JudgeAll(v, services, s.Since, now)
+	deadline, timeout := deadlineOf(v, s, services)
 	late := !deadline.IsZero() && !now.Before(deadline)
 	switch {
 	case all.Pending == nil && s.Phase == stackspec.RollingBack:
 		changes, wait := surplus(v, s)
-		if wait {
-			return outcome{due: all.Due}
+		if wait && !late {
+			return outcome{due: controller.Earlier(all.Due, deadline)}
 		}
 		out := settle(v, s, stackspec.RolledBack, stackspec.Deployed, s.Message)
 		out.changes = append(out.changes, changes...)
@@ -69,19 +70,25 @@ func follow(v *state.View, s *state.Stack, now time.Time, restore Restore) outco
 	case s.Phase == stackspec.Failed:
 		return outcome{due: all.Due}
 	case !all.Failed && !late:
-		if s.Phase == stackspec.Deploying {
-			all.Due = controller.Earlier(all.Due, deadline)
-		}
-		return outcome{due: all.Due}
+		return outcome{due: controller.Earlier(all.Due, deadline)}
 	}
 	why := all.Message
 	if !all.Failed {
-		why = fmt.Sprintf("not all services have converged within %s; %s", s.Deadline.Sub(s.Since).Round(time.Second), all.Message)
+		why = fmt.Sprintf("not all services have converged within %s; %s", timeout.Round(time.Second), all.Message)
 	}
 	out := fail(v, s, why, now, restore)
 	out.failed = true
 	out.atFault = query.LastTask(v, all.Pending.ID, s.Since)
 	return out
+}
+
+// deadlineOf returns the zero time for a deploy without a timeout. A rollback fails once it makes no progress.
+func deadlineOf(v *state.View, s *state.Stack, services []*state.Service) (deadline time.Time, timeout time.Duration) {
+	if s.Phase != stackspec.RollingBack {
+		return query.DeployDeadline(v, s.Name, s.Since, s.Deadline), s.Deadline.Sub(s.Since)
+	}
+	since, limit := query.Stall(v, s.Since, services...)
+	return since.Add(limit), limit
 }
 
 // fail ends a deploy or a rollback that has not converged.

@@ -219,7 +219,7 @@ func TestRunForgetsAStackThatOthersRemoved(t *testing.T) {
 
 // A network that only the undone deploy had goes once its tasks have left it.
 func TestPlanOfARollbackRemovesNetworks(t *testing.T) {
-	store := app(state.Stack{Revision: 2, Phase: stackspec.RollingBack}, healthy)
+	store := app(state.Stack{Revision: 2, Phase: stackspec.RollingBack, Since: time.Now()}, healthy)
 	late := &state.Network{}
 	late.ID, late.Spec.Name, late.Spec.Labels = "late", "app_late", map[string]string{stackspec.Label: "app"}
 	leaving := statetest.Task("gone.1", "gone", 1, "n1", statetest.Desired(taskstate.Remove))

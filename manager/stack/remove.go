@@ -111,6 +111,18 @@ func leftovers(v *state.View, stack string) (changes []state.Change, used string
 	return changes, used
 }
 
+// RemovalFix returns the command that releases what the removal of a stack waits for, or else one that explains it.
+func RemovalFix(v *state.View, stack string) string {
+	for _, r := range deploy.Resources(v, stack) {
+		for _, user := range slices.Concat(slices.Collect(v.ServicesUsing(r.ID)), slices.Collect(v.ServicesOfNetwork(r.ID))) {
+			if user.Spec.Labels[stackspec.Label] != stack {
+				return fmt.Sprintf("shoal service update --%s-rm %s %s", r.Kind, r.Name, user.Spec.Name)
+			}
+		}
+	}
+	return "shoal why " + stack
+}
+
 // surplus removes the networks of a stack that its revision does not have, where
 // nobody else is on them. wait: tasks that are still being stopped are.
 func surplus(v *state.View, s *state.Stack) (changes []state.Change, wait bool) {

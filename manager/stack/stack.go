@@ -109,9 +109,9 @@ func touched(v *state.View, events []state.Event, dirty map[string]bool) {
 			case *state.Config:
 				dirty[o.Spec.Labels[stackspec.Label]] = true
 			case *state.Task:
-				if s := v.Service(o.ServiceID); s != nil {
-					dirty[s.Spec.Labels[stackspec.Label]] = true
-				}
+				dirty[stackOf(v, o.ServiceID)] = true
+			case *state.Verdict:
+				dirty[stackOf(v, o.ServiceID)] = true
 			}
 		}
 	}
@@ -121,4 +121,11 @@ func touched(v *state.View, events []state.Event, dirty map[string]bool) {
 			dirty[s.Name] = true
 		}
 	}
+}
+
+func stackOf(v *state.View, serviceID string) string {
+	if s := v.Service(serviceID); s != nil {
+		return s.Spec.Labels[stackspec.Label]
+	}
+	return ""
 }

@@ -20,6 +20,7 @@ func (l *Leader) addHistory(c Config, handlers *api.Config) error {
 	}
 	l.Problems = problem.New(problem.Config{
 		Store: c.Store, Usage: c.Usage, Proxy: askProxy, Paths: pathReports(handlers.Nodes), Failures: l.failures, Peers: handlers.Peers,
+		Certificate:  nodeCertificates(handlers.Nodes),
 		StateDiffers: c.StateDiffers, AskLeader: c.LeaderProblems, GitContacts: handlers.GitContacts, Log: c.Log,
 	})
 	handlers.Problems = l.Problems.List

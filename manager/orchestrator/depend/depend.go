@@ -175,7 +175,7 @@ func (l *look) finished(t *state.Task) bool {
 // node is there, and has looked since it, or the leader, has started.
 func (l *look) known(t *state.Task) bool {
 	n := l.view.Node(t.NodeID)
-	if n == nil || n.Status.State != swarm.NodeStateReady || n.Status.Message != "" { // a ready one with a message is not heard from
+	if !n.InContact() {
 		return false
 	}
 	since := l.born

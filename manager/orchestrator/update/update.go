@@ -145,7 +145,7 @@ func Next(s *state.Service, slots []Slot, now time.Time) Step {
 		step.Status = &swarm.UpdateStatus{State: swarm.UpdateStateUpdating, StartedAt: &now, Message: "update in progress"}
 		return step
 	case p.tooManyFailures():
-		return fail(s, p)
+		return fail(s, p.failed, p.config.FailureAction)
 	case p.dirty == 0 && p.inFlight == 0:
 		return finish(s, p, now)
 	}
@@ -331,10 +331,10 @@ func finish(s *state.Service, p progress, now time.Time) Step {
 	return Step{Status: &status}
 }
 
-func fail(s *state.Service, p progress) Step {
-	cause := failureCause + describeFailed(p.failed)
+func fail(s *state.Service, failed *state.Task, action string) Step {
+	cause := failureCause + describeFailed(failed)
 	status := *s.UpdateStatus
-	rollback := p.config.FailureAction == swarm.UpdateFailureActionRollback
+	rollback := action == swarm.UpdateFailureActionRollback
 	switch {
 	case rollingBack(s):
 		status.State, status.Message = swarm.UpdateStateRollbackPaused, "update paused"+cause
@@ -348,5 +348,5 @@ func fail(s *state.Service, p progress) Step {
 		status.State, status.Message = swarm.UpdateStatePaused, "update paused"+cause
 		rollback = false
 	}
-	return Step{Status: &status, Rollback: rollback, FailedTask: p.failed.ID}
+	return Step{Status: &status, Rollback: rollback, FailedTask: failed.ID}
 }

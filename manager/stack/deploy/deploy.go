@@ -55,6 +55,9 @@ func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error)
 	if err := p.planWhole(); err != nil {
 		return nil, err
 	}
+	if err := p.markHazards(); err != nil {
+		return nil, err
+	}
 	if p.back == nil {
 		next.Protected = slices.Concat(unconfirmed(old), p.protected)
 	}
@@ -68,6 +71,8 @@ func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error)
 		return p, nil
 	}
 	p.Out.Changed = true
+	p.excuseDownServices(old, next)
+	p.closeVerdicts()
 	last := uint64(0)
 	var kept []uint64
 	for r := range v.StackRevisions(p.stack) {

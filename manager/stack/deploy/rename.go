@@ -15,16 +15,22 @@ import (
 )
 
 // checkRename refuses a new service that would run beside itself under its old name, on the same data.
+// One that only resembles the old service is marked, and becomes a problem while both write.
 func (p *StackPlan) checkRename(n *next) error {
 	if !p.refusesSecondWriter || n.old != nil {
 		return nil
 	}
 	for old := range p.base.ServicesOfStack(p.stack) {
-		if p.defines(old) || !p.sameProgram(old, n.wanted) || p.isIdle(old) {
+		if p.defines(old) || p.isIdle(old) {
 			continue
 		}
-		if volume := binding.CommonWritable(p.view(), &old.Spec, &n.wanted.ServiceSpec); volume != "" {
+		volume := binding.CommonWritable(p.view(), &old.Spec, &n.wanted.ServiceSpec)
+		switch sameImage, sameCommand := p.compareProgram(old, n.wanted); {
+		case volume == "":
+		case sameImage && sameCommand:
 			return renameError(p.view(), volume, old.Spec.Name)
+		case (sameImage || sameCommand) && p.base.HasLevel(state.LevelVerdicts):
+			n.to.Supersedes = old.ID
 		}
 	}
 	return nil
@@ -44,15 +50,14 @@ func (p *StackPlan) defines(s *state.Service) bool {
 	return slices.ContainsFunc(p.spec.Services, func(o stackspec.Service) bool { return strings.EqualFold(o.Name, s.Spec.Name) })
 }
 
-// sameProgram ignores digests, which change with time, and the name of a built image, which contains that of its service.
-func (p *StackPlan) sameProgram(old *state.Service, wanted *stackspec.Service) bool {
+// compareProgram ignores tags and digests, which change with time, and the name of a built image, which contains that of its service.
+func (p *StackPlan) compareProgram(old *state.Service, wanted *stackspec.Service) (sameImage, sameCommand bool) {
 	was := query.Deref(old.Spec.TaskTemplate.ContainerSpec)
 	is := wanted.TaskTemplate.ContainerSpec
-	name, _, _ := strings.Cut(is.Image, "@")
 	builtID := query.Deref(wanted.Run).ImageID
 	sameBuild := builtID != "" && builtID == query.Deref(p.base.RunOf(old)).ImageID
-	sameImage := sameBuild || pin.SameImage(was.Image, name)
-	return sameImage && slices.Equal(was.Command, is.Command) && slices.Equal(was.Args, is.Args)
+	sameImage = sameBuild || pin.SameRepository(was.Image, is.Image)
+	return sameImage, slices.Equal(was.Command, is.Command) && slices.Equal(was.Args, is.Args)
 }
 
 // isIdle reports whether a service starts no task unless a user asks for one.

@@ -106,6 +106,9 @@ func (p *StackPlan) alreadyRestored(s *state.Stack) bool {
 
 // retryFailed gives new tasks to a service that has the spec to restore, but has failed with it.
 func (p *StackPlan) retryFailed(n *next) {
+	if p.automatic && n.old != nil && slices.Contains(query.Deref(p.base.Stack(p.stack)).DownBefore, n.old.ID) {
+		return
+	}
 	if p.back != nil && n.old != nil && n.action != stackspec.Recreate && !converge.IsJob(&n.old.Spec) &&
 		query.UpdateFailed(n.old) == "" && p.failed(n.old) {
 		n.to.Spec.TaskTemplate.ForceUpdate++

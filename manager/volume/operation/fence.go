@@ -128,7 +128,7 @@ func (pl *failoverPlanner) checkQuorum(p *state.PersistentVolume) error {
 			continue
 		}
 		voters++
-		if n.ID != target.ID && connected(n) {
+		if n.ID != target.ID && n.Connected() {
 			remaining++
 		}
 	}

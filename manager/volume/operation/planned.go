@@ -30,14 +30,11 @@ func (pl *Planner) finalRefreshAt(p *state.PersistentVolume) (at time.Time, isNe
 	return p.IdleSince.Add(time.Millisecond), true // it must begin after that instant
 }
 
-// connected is false for a ready node whose heartbeats are missing.
-func connected(n *state.Node) bool { return ready(n) && n.Status.Message == "" && !n.Restarting }
-
 // drainedLocation returns the next value of p.DrainedLocation. The drain of a node that is
 // already lost is no planned work, and must not prevent a failover.
 func drainedLocation(v *state.View, p *state.PersistentVolume) string {
 	n := v.Node(p.Location.NodeID)
-	isAlive := connected(n) || ready(n) && n.Restarting
+	isAlive := n.Connected() || ready(n) && n.Restarting
 	switch {
 	case !v.HasLevel(state.LevelPlannedOutages), !p.Location.Driver.Local():
 		return ""
@@ -45,7 +42,7 @@ func drainedLocation(v *state.View, p *state.PersistentVolume) string {
 		return p.Location.ID
 	case p.DrainedLocation != p.Location.ID:
 		return ""
-	case connected(n) && (v.VolumeHasTasks(p) || binding.StandbyIsCurrent(v, p)):
+	case n.Connected() && (v.VolumeHasTasks(p) || binding.StandbyIsCurrent(v, p)):
 		return ""
 	}
 	return p.DrainedLocation
@@ -68,7 +65,7 @@ func losesNothing(v *state.View, p *state.PersistentVolume) bool {
 func (pl *Planner) errLacksLastWrites(p *state.PersistentVolume) error {
 	host := binding.Hostname(pl.v, p)
 	cause := fmt.Sprintf("node %s was drained, and the standby copy lacks the last writes%s", host, refreshFailure(pl.v, p))
-	if !connected(pl.v.Node(p.Location.NodeID)) {
+	if !pl.v.Node(p.Location.NodeID).Connected() {
 		return fixableError{cause, pl.startOrPromote(p)}
 	}
 	return fixableError{cause, fmt.Sprintf(`keep node %s running until its tasks have stopped and the copy is refreshed, or run "shoal volume move %s"`,
@@ -103,7 +100,7 @@ func managersRestarted(v *state.View, lostNodeID string, termStart time.Time) bo
 	restarted, survived := 0, 0
 	for n := range v.Nodes() {
 		switch {
-		case n.ID == lostNodeID || n.Spec.Role != swarm.NodeRoleManager || !connected(n):
+		case n.ID == lostNodeID || n.Spec.Role != swarm.NodeRoleManager || !n.Connected():
 		case n.BootedAt.After(termStart.Add(-electionSlack)):
 			restarted++
 		default:

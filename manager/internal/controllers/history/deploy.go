@@ -32,7 +32,7 @@ func (o *observer) serviceUpdate(old, s *state.Service) {
 		return ended && t.Revision == old.Revision && !t.CreatedAt.After(s.UpdatedAt)
 	})
 	paused := status.State == swarm.UpdateStatePaused || status.State == swarm.UpdateStateRollbackPaused
-	if t == nil && paused { // by a user
+	if t == nil && paused && query.FailedVerdict(o.view, s) == nil { // by a user
 		return
 	}
 	if t != nil && t.Status.Err != "" {

@@ -23,7 +23,8 @@ type observation struct {
 	index     uint64
 	succeeded bool
 	isCrash   bool        // the program or its start failed, and not the host
-	earlier   int         // restarts that the worker reported together with this one
+	survived  bool        // the container kept running
+	earlier   int         // restarts or kills that the worker reported together with this one
 	task      *state.Task // whose output belongs to it; optional
 }
 
@@ -95,7 +96,7 @@ func reconstruct(v *state.View, through uint64) (events []state.Event) {
 		}
 		// A task is written again after it has failed, so its index does not show whether it was counted.
 		if t.Status.At.After(query.Deref(v.FailureCount(t.ServiceID)).Last.At) {
-			old := &state.Task{Status: taskstate.Status{Restart: t.Status.Restart}}
+			old := &state.Task{Status: taskstate.Status{Restart: t.Status.Restart, OOMKills: t.Status.OOMKills}}
 			events = append(events, state.Event{Index: t.Version.Index, Old: old, New: t})
 		}
 	}
@@ -144,6 +145,11 @@ func (o *observer) task(old, t *state.Task) {
 		}
 		found := o.container(s, &ended)
 		found.InPlace, found.earlier = true, r.Count-before-1
+	}
+	if kills := t.Status.OOMKills - old.Status.OOMKills; kills > 0 {
+		found := o.add(failure.OOM, s, t, "a process was killed: out of memory; the container keeps running")
+		found.survived = true
+		found.earlier = kills - 1
 	}
 	switch {
 	case query.Deref(o.view.Node(t.NodeID)).Maintenance != "" && !converge.IsJob(&s.Spec): // stopped by the reboot

@@ -51,6 +51,9 @@ func plan(v *state.View, found []*observation, now time.Time) (updates []*update
 		switch {
 		case !o.succeeded:
 			count(&u.count, o)
+			if o.Kind == failure.OOM && v.HasLevel(state.LevelVerdicts) {
+				u.count.LastOOM = u.count.Last
+			}
 			failures = append(failures, o)
 		case o.Kind == failure.Job:
 			u.count.LastSuccess = o.At
@@ -79,6 +82,10 @@ func count(c *state.FailureCount, o *observation) {
 		c.Deploy = c.Last
 	case failure.OOM:
 		c.Totals.OOMKills++
+		if o.survived {
+			c.Totals.OOMKills += o.earlier
+			break
+		}
 		fallthrough
 	default:
 		c.Totals.Restarts += 1 + o.earlier

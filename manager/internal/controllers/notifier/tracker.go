@@ -3,6 +3,7 @@ package notifier
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/api"
@@ -20,8 +21,9 @@ const (
 	// giveUpAfter is for how long a notice or the end of a problem is retried. A problem that lasts always is.
 	giveUpAfter = 24 * time.Hour
 	// These bound a stored destination.
-	maxPerKind = 100
-	maxTracked = 500 // above it, problems are forgotten as soon as their end is reported
+	maxPerKind  = 100
+	maxVariants = 8
+	maxTracked  = 500 // above it, problems are forgotten as soon as their end is reported
 )
 
 // tracker remembers since when problems have been repaired. A new leader starts
@@ -86,19 +88,33 @@ func (t *tracker) start(d *state.Destination, tracked []state.TrackedProblem) []
 			t.renew(&problems[i], item)
 		case open[item.Kind] < maxPerKind && !precedesDestination:
 			open[item.Kind]++
-			problems = append(problems, state.TrackedProblem{Key: item.ID, Problem: t.describe(item), ChangedAt: t.now})
+			p := state.TrackedProblem{Key: item.ID, Problem: t.describe(item), ChangedAt: t.now}
+			t.addVariant(&p, item)
+			problems = append(problems, p)
 		}
 	}
 	return problems
 }
 
-// renew updates a known problem if it has happened again, has returned or has become critical.
+// addVariant reports whether a problem has a cause or a version that it has not had before.
+func (t *tracker) addVariant(p *state.TrackedProblem, item problem.Item) (isNew bool) {
+	known := strings.Fields(p.Variants)
+	if item.Variant == "" || slices.Contains(known, item.Variant) || !t.view.HasLevel(state.LevelVerdicts) {
+		return false
+	}
+	kept := known[max(0, len(known)+1-maxVariants):]
+	p.Variants = strings.Join(append(kept, item.Variant), " ")
+	return len(kept) > 0
+}
+
+// renew updates a known problem if it has happened again, has returned, has become critical, or has a new variant.
 func (t *tracker) renew(p *state.TrackedProblem, item problem.Item) {
 	next := t.describe(item)
 	isAgain := item.IsOccurrence && item.StartedAt.After(p.Problem.StartedAt)
 	isWorse := p.Problem.Severity == notify.Warning && next.Severity == notify.Critical
 	hasReturned := p.Problem.Status == notify.Resolved
-	isNews := isWorse || hasReturned || unreported(*p)
+	hasChanged := t.addVariant(p, item)
+	isNews := isWorse || hasChanged || hasReturned || unreported(*p)
 	if !isAgain && (item.IsNotice || !isNews) {
 		return
 	}
@@ -110,7 +126,7 @@ func (t *tracker) renew(p *state.TrackedProblem, item problem.Item) {
 	if p.Reported == notify.Firing && !isAgain {
 		next.Kind = p.Problem.Kind // by which receivers match its end
 	}
-	if isAgain || isWorse {
+	if isAgain || isWorse || hasChanged {
 		p.Reported = ""
 	}
 	p.Problem = next

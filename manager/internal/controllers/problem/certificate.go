@@ -135,3 +135,21 @@ func expiringRoot(f facts) []condition {
 		cause:   "nodes cannot connect to each other once it has expired",
 	}}
 }
+
+func overdueNodeCertificates(f facts) (found []condition) {
+	for n := range f.view.Nodes() {
+		key := "node-certificate/" + n.ID
+		switch validity, hasResponded := f.samples.certificates[n.ID]; {
+		case !hasResponded:
+			found = append(found, unknown(key))
+		case validity.RenewalOverdue(f.now):
+			object := nodeObject(f.view, n.ID)
+			found = append(found, condition{
+				key: key, object: object, summary: "node " + object.Name + " has not renewed its certificate",
+				cause: "it expires on " + validity.NotAfter.UTC().Format(time.RFC3339),
+				fix:   `check the clock and the disk of that host; "journalctl -u shoal" there shows the error`,
+			})
+		}
+	}
+	return found
+}

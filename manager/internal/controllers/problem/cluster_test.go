@@ -16,6 +16,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/access"
+	"shoal/api/assignment"
 	"shoal/api/client"
 	"shoal/api/ingress"
 	"shoal/api/notify"
@@ -57,6 +58,7 @@ type reports struct {
 	isSilent      bool // nodes do not respond
 	isSourceStuck bool
 	hasNoLeader   bool
+	isRenewalLate bool
 	term          uint64
 	diskPercent   int64
 	proxyError    string
@@ -115,7 +117,7 @@ func (c *cluster) current() reports {
 
 func (c *cluster) newMonitor() *problem.Monitor {
 	return problem.New(problem.Config{
-		Store: c.Store, Usage: c.usage, Proxy: c.proxy, Paths: c.paths, GitContacts: &c.gitContacts,
+		Store: c.Store, Usage: c.usage, Proxy: c.proxy, Paths: c.paths, Certificate: c.certificate, GitContacts: &c.gitContacts,
 		Failures:     func() []controller.Failure { return c.current().failures },
 		Peers:        func() []query.Peer { return c.current().peers },
 		StateDiffers: func() map[string]bool { return c.current().stateDiffers },
@@ -135,6 +137,18 @@ func (c *cluster) usage(_ context.Context, nodeID string) (report usage.Report, 
 	return report, nil
 }
 
+func (c *cluster) certificate(_ context.Context, n *state.Node) (assignment.Validity, error) {
+	now := c.current()
+	validity := assignment.Validity{NotBefore: time.Now().Add(-70 * day), NotAfter: time.Now().Add(20 * day)}
+	if now.isSilent {
+		return validity, errSilent
+	}
+	if now.isRenewalLate && n.ID == "n2" {
+		validity.NotAfter = time.Now().Truncate(day).Add(5 * day)
+	}
+	return validity, nil
+}
+
 func (c *cluster) proxy(_ context.Context, n *state.Node) (ingress.Report, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -147,6 +161,7 @@ func (c *cluster) proxy(_ context.Context, n *state.Node) (ingress.Report, error
 		return ingress.Report{Problems: []string{c.proxyError}}, nil
 	}
 	c.totals = c.totals.Plus(c.requests)
+	c.totals.Stalled = c.requests.Stalled
 	return ingress.Report{Serving: true, Services: map[string]ingress.Traffic{"web": {Routes: map[string]ingress.Outcomes{site: c.totals}}}}, nil
 }
 

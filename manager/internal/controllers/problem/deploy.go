@@ -1,9 +1,12 @@
 package problem
 
 import (
+	"fmt"
+	"strings"
 	"time"
 
 	"shoal/api"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -43,6 +46,9 @@ func failedDeploys(f facts) (found []condition) {
 			c.stack = stackOf(s)
 			c.summary = "the update of service " + s.Spec.Name + " failed"
 			c.fix = "shoal service failures --logs " + s.Spec.Name
+			if f.view.VerdictOf(s).Is(api.VerdictFailed) {
+				c.fix += ` # to undo the update, run "` + query.RollbackCommand(f.view, s) + `"`
+			}
 		}
 		found = append(found, c)
 	}
@@ -54,4 +60,36 @@ func isEmpty(v *state.View, stack string) bool {
 		return false
 	}
 	return true
+}
+
+func regressedUpdates(f facts) (found []condition) {
+	for s := range activeServices(f.view) {
+		if verdict := f.view.VerdictOf(s); verdict.Is(api.VerdictRegressed) {
+			found = append(found, condition{
+				key: "regressed/" + s.ID, object: serviceObject(s), stack: stackOf(s), variant: variantOf(s, string(verdict.Reason)),
+				summary: fmt.Sprintf("revision %d of service %s has gone bad since its update", verdict.Revision, s.Spec.Name),
+				cause:   verdict.Message, fix: query.RollbackCommand(f.view, s),
+			})
+		}
+	}
+	return found
+}
+
+// variantOf combines a reason with the version of a service.
+func variantOf(s *state.Service, reason string) string {
+	return fmt.Sprint(reason, "/", query.Deref(s.Trial).Revision)
+}
+
+// unprotectedRoutes lasts until the next deploy, because nobody may have read the warning of the rollback.
+func unprotectedRoutes(f facts) (found []condition) {
+	for s := range f.view.Services() {
+		if len(s.LostProtections) > 0 && !s.Stopped {
+			found = append(found, condition{
+				key: "unprotected/" + s.ID, object: serviceObject(s), stack: stackOf(s),
+				summary: "a rollback has removed the protection of a route of service " + s.Spec.Name,
+				cause:   strings.Join(s.LostProtections, "; "), fix: "deploy the protection again with a version that works",
+			})
+		}
+	}
+	return found
 }

@@ -3,7 +3,6 @@ package problem
 import (
 	"time"
 
-	"shoal/api"
 	"shoal/api/gitspec"
 	"shoal/manager/internal/controllers/gitsource"
 	"shoal/raftstore/state"
@@ -13,7 +12,7 @@ import (
 const unreadableGrace = 15 * time.Minute
 
 func ofSource(s *state.GitSource, key string) condition {
-	return condition{key: key, object: api.ProblemObject{Type: api.ObjectStack, Name: s.Spec.Stack}, stack: s.Spec.Stack}
+	return ofStack(s.Spec.Stack, key)
 }
 
 // refusedCommits has the key of failedDeploys, so that one good commit ends both.
@@ -55,11 +54,13 @@ func failingSources(f facts) (found []condition) {
 		case s.Paused != "":
 			continue
 		case fault != nil:
+			c.variant = "task"
 			c.cause = fault.Cause
 			c.fix = fault.Fix
 		case s.Confirmed && failure.Error != "" && failure.Commit.Hash == "":
 			c.cause = failure.Error
 			c.fix = "shoal git sync " + stack + " # after checking the server, the branch and the credentials"
+			c.variant = "repository"
 			c.grace = unreadableGrace
 			c.since = failure.Since
 		case absence != nil:

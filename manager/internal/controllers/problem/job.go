@@ -1,6 +1,7 @@
 package problem
 
 import (
+	"fmt"
 	"iter"
 	"time"
 
@@ -30,7 +31,7 @@ func failedJobs(f facts) (found []condition) {
 		counts := query.Deref(f.view.FailureCount(s.ID))
 		if cause := query.JobFailure(f.view, s, f.now); cause != "" {
 			found = append(found, condition{
-				key: key, object: serviceObject(s), stack: stackOf(s), explain: true,
+				key: key, object: serviceObject(s), stack: stackOf(s), explain: true, variant: fmt.Sprint(counts.CrashedRevision),
 				summary: "job " + name + " failed", cause: cause, fix: "shoal service failures --logs " + name,
 			})
 		} else if counts.Last.At.After(counts.LastSuccess) {

@@ -42,9 +42,12 @@ func clusterKinds() []kind {
 		{name: notify.ServiceCrashing, find: crashingServices, severity: critical, state: "crashing", check: "services"},
 		{name: notify.ServiceDown, find: downServices, severity: critical, state: "down", check: "services"},
 		{name: notify.ServiceDegraded, find: degradedServices, severity: warning, state: "degraded", check: "services"},
+		{name: notify.OutOfMemory, find: killedProcesses, severity: warning, state: "out of memory", check: "services"},
 		{name: notify.LeaseExpired, find: fencedServices, severity: critical, state: "lease expired", check: "services"},
 		{name: notify.DeployFailed, find: refusedCommits, severity: warning, state: "deploy failed", check: "deploys"},
 		{name: notify.DeployFailed, find: failedDeploys, severity: warning, state: "deploy failed", check: "deploys"},
+		{name: notify.DeployRegressed, find: regressedUpdates, severity: critical, state: "update went bad", check: "deploys"},
+		{name: notify.WaitOverdue, find: overdueWaits, severity: warning, state: "overdue", check: "waits"},
 		{name: notify.GitFailing, find: failingSources, severity: warning, state: "not following Git", check: "deploys"},
 		{name: notify.JobFailed, find: failedJobs, severity: warning, state: "last run failed", check: "jobs"},
 		{name: notify.JobBlocked, find: blockedJobs, severity: warning, state: "cannot start", check: "jobs"},
@@ -54,7 +57,11 @@ func clusterKinds() []kind {
 		},
 		{name: notify.RouteFailing, find: failingRoutes, severity: critical, state: "route failing", check: "routes"},
 		{name: notify.RouteFailing, find: refusedRoutes, severity: warning, state: "route refused", check: "routes"},
+		{name: notify.RouteDegraded, find: degradedRoutes, severity: warning, state: "more errors", check: "routes"},
+		{name: notify.RouteUnprotected, find: unprotectedRoutes, severity: critical, state: "protection removed", check: "routes"},
 		{name: notify.CertificateExpiring, find: badCertificates, severity: warning, state: "certificate", check: "routes"},
+		{name: notify.CertificateExpiring, find: overdueNodeCertificates, severity: warning, state: "certificate"},
+		{name: notify.TwoWriters, find: secondWriters, severity: critical, state: "two writers", check: "volumes"},
 		{name: notify.VolumeUnavailable, find: unavailableVolumes, severity: critical, state: "unavailable", check: "volumes"},
 		{name: notify.VolumeUnavailable, find: stuckDisks, severity: warning, state: "disk failing", check: "volumes"},
 		{name: notify.VolumeUnavailable, find: abandonedDisks, severity: warning, state: "disk not released", check: "volumes"},
@@ -106,6 +113,8 @@ type condition struct {
 	object              api.ProblemObject
 	stack               string
 	summary, cause, fix string
+	// variant identifies the cause and the version, without spaces or figures that change. A new one is announced again.
+	variant string
 	// explain adds what "shoal why" says of the object.
 	explain bool
 	// critical overrides the severity of the kind, and also its delay for messages.

@@ -27,6 +27,8 @@ type Item struct {
 	api.Problem
 	// MessageAt is the earliest time for a notification.
 	MessageAt time.Time
+	// Variant changes when it has a new cause, or outlasts an update; "": unknown.
+	Variant string
 	// IsOccurrence means that it has happened once, at StartedAt, and may happen again.
 	IsOccurrence bool
 	// IsNotice means that it has no end. It is not listed.

@@ -35,6 +35,8 @@ type Config struct {
 	Proxy func(context.Context, *state.Node) (ingress.Report, error)
 	// Paths returns the peers from which a node receives nothing. Optional.
 	Paths func(context.Context, *state.Node) (assignment.PathReport, error)
+	// Certificate returns the lifetime of a node's certificate. Optional.
+	Certificate func(context.Context, *state.Node) (assignment.Validity, error)
 	// Failures returns the objects that controllers cannot reconcile.
 	Failures func() []controller.Failure
 	// Peers returns the managers. Optional.

@@ -40,14 +40,9 @@ func nodeGraceFor(n *state.Node, usual time.Duration) time.Duration {
 	return usual
 }
 
-// isConnected is false for a node that stays ready with a message, because many have failed at once.
-func isConnected(n *state.Node) bool {
-	return n != nil && n.Status.State == swarm.NodeStateReady && n.Status.Message == ""
-}
-
 func downNodes(f facts) (found []condition) {
 	for n := range f.view.Nodes() {
-		if isConnected(n) {
+		if n.InContact() {
 			continue
 		}
 		object := nodeObject(f.view, n.ID)
@@ -75,7 +70,7 @@ func failingManagers(f facts) (found []condition) {
 		n := f.view.Node(p.NodeID)
 		switch {
 		case n == nil, p.Answers() && !p.WriteFailed:
-		case !isConnected(n):
+		case !n.InContact():
 			found = append(found, unknown(key))
 		default:
 			object := nodeObject(f.view, n.ID)

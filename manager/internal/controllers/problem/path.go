@@ -27,7 +27,7 @@ type silence struct {
 func silences(f facts) (found []silence) {
 	isProbed := func(nodeID string) bool {
 		n := f.view.Node(nodeID)
-		return isConnected(n) && slices.Contains(n.Capabilities, assignment.CapabilityTunnelPaths)
+		return n.InContact() && slices.Contains(n.Capabilities, assignment.CapabilityTunnelPaths)
 	}
 	for n := range f.view.Nodes() {
 		report := f.samples.paths[n.ID]
@@ -70,7 +70,7 @@ func brokenPaths(f facts) (found []condition) {
 		switch {
 		case len(blamed[n.ID]) > 0:
 			found = append(found, brokenPath(f.view, n, blamed[n.ID]))
-		case f.view.NodeCount() > 1 && (!hasResponded || !isConnected(n) || len(f.samples.paths) < 2):
+		case f.view.NodeCount() > 1 && (!hasResponded || !n.InContact() || len(f.samples.paths) < 2):
 			found = append(found, unknown("path/"+n.ID))
 		}
 	}

@@ -19,7 +19,9 @@ const (
 	minRequests = 5
 	// failingTime is for how long most requests must have failed. A single burst is no problem.
 	failingTime = 30 * time.Second
-	proxyGrace  = time.Minute
+	// hangTime is for how long requests must wait while none ends. It outlasts long polls.
+	hangTime   = 5 * time.Minute
+	proxyGrace = time.Minute
 	// updateWindow is for how long an update is the likely cause of new failures.
 	updateWindow = 5 * time.Minute
 )
@@ -33,18 +35,28 @@ type requestHistory struct {
 	failingSince, failingAt time.Time
 	// works means that fewer than a quarter of the last requests failed.
 	works bool
+	// stalledSince is since when requests have been waiting, and none has ended.
+	stalledSince time.Time
+	trend        errorTrend
 }
 
 func (h requestHistory) add(added ingress.Outcomes, now time.Time) requestHistory {
 	h.pending = h.pending.Plus(added)
+	h.trend = h.trend.add(added, now)
+	h.stalledSince = cmp.Or(h.stalledSince, now)
+	if added.Stalled < minRequests || added.Requests > 0 {
+		h.stalledSince = now
+	}
 	batch := h.pending
 	switch {
+	case now.Sub(h.stalledSince) >= hangTime:
+		return requestHistory{failingSince: h.stalledSince, failingAt: now, stalledSince: h.stalledSince, trend: h.trend}
 	case batch.Requests < minRequests:
 		return h
 	case 2*batch.Failures > batch.Requests:
-		return requestHistory{failingSince: cmp.Or(h.failingSince, now), failingAt: now}
+		return requestHistory{failingSince: cmp.Or(h.failingSince, now), failingAt: now, trend: h.trend}
 	}
-	return requestHistory{works: 4*batch.Failures < batch.Requests}
+	return requestHistory{works: 4*batch.Failures < batch.Requests, trend: h.trend}
 }
 
 // addRequests returns the histories of the current routes.
@@ -89,27 +101,31 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 	switch {
 	case history.works:
 		return nil
-	case history.failingAt.Sub(history.failingSince) < failingTime:
+	case history.failingAt.Sub(history.failingSince) < failingTime, history.failingAt.Before(query.Deref(s.Trial).StartedAt):
 		return []condition{unknown(key)}
 	}
 	cause := "service " + s.Spec.Name + " responds with server errors, too late or not at all"
 	fix := "shoal service logs --tail 50 " + s.Spec.Name
+	reason := "errors"
 	if name := r.ForwardAuth.Service; name != "" && !query.AuthResponds(f.view, r.ForwardAuth) {
+		reason = "login"
 		cause = "service " + name + " of forward_auth has no route or no ready task"
 		fix = "shoal route ls"
 	} else if !hasReadyTask(f.view, s) && !hasNoReplicas(s) {
+		reason = "tasks"
 		cause = "service " + s.Spec.Name + " has no ready task"
 		fix = "shoal why " + s.Spec.Name
-	} else if reason := unreachablePort(f.samples, s, r); reason != "" {
-		cause = fmt.Sprintf("a proxy cannot connect to port %d of service %s: %s", r.Port, s.Spec.Name, reason)
+	} else if failure := unreachablePort(f.samples, s, r); failure != "" {
+		reason = "port"
+		cause = fmt.Sprintf("a proxy cannot connect to port %d of service %s: %s", r.Port, s.Spec.Name, failure)
 		fix = "shoal route ls"
-	} else if followsUpdate(f.view, s, startOf(f.view, key, history.failingSince)) {
+	} else if undo := undoCommand(f.view, s, startOf(f.view, key, history.failingSince)); undo != "" {
 		cause += " since its last update"
-		fix += ` # to undo the update, run "shoal service rollback ` + s.Spec.Name + `"`
+		fix += ` # to undo the update, run "` + undo + `"`
 	}
 	return []condition{{
 		key: key, object: routeObject(s, match), stack: stackOf(s), since: history.failingSince,
-		summary: "most requests to " + match + " fail", cause: cause, fix: fix,
+		summary: "most requests to " + match + " fail", cause: cause, fix: fix, variant: variantOf(s, reason),
 	}}
 }
 
@@ -119,6 +135,17 @@ func startOf(v *state.View, key string, seenSince time.Time) time.Time {
 		return stored.Problem.StartedAt
 	}
 	return seenSince
+}
+
+// undoCommand returns how to undo the update that has probably caused failures, or "".
+func undoCommand(v *state.View, s *state.Service, failingSince time.Time) string {
+	switch verdict := v.VerdictOf(s); {
+	case verdict.Is(api.VerdictRegressed), verdict.Is(api.VerdictFailed) && verdict.Previous != 0:
+		return query.RollbackCommand(v, s)
+	case !v.HasLevel(state.LevelVerdicts) && followsUpdate(v, s, failingSince):
+		return "shoal service rollback " + s.Spec.Name
+	}
+	return ""
 }
 
 // followsUpdate reports whether failures began during or just after an update that was no rollback.

@@ -36,10 +36,16 @@ func routeScenarios() []scenario {
 	}
 	return []scenario{{
 		name: "requests", kind: notify.RouteFailing, check: "routes", audience: "shop", delay: 35 * time.Second,
-		raise: requesting(10, 6), obscure: requesting(0, 0), repair: requesting(10, 2),
+		raise: requesting(10, 6), obscure: requesting(0, 0), repair: requesting(10, 1),
 	}, {
 		name: "few requests", kind: notify.RouteFailing, check: "routes", audience: "shop", delay: 75 * time.Second,
-		raise: requesting(1, 1), obscure: requesting(10, 4), repair: requesting(1, 0),
+		raise: requesting(1, 1), obscure: requesting(10, 4), repair: requesting(5, 0),
+	}, {
+		name: "requests that never end", kind: notify.RouteFailing, check: "routes", audience: "shop", delay: 5 * time.Minute,
+		raise: reporting(func(r *reports) { r.requests.Stalled = 20 }), obscure: requesting(0, 0), repair: requesting(10, 0),
+	}, {
+		name: "a third of the requests", kind: notify.RouteDegraded, check: "routes", audience: "shop", delay: 4 * time.Minute,
+		raise: requesting(9, 3), obscure: requesting(0, 0), repair: requesting(20, 1),
 	}, {
 		name: "closed port", kind: notify.RouteFailing, check: "routes", audience: "shop", delay: time.Minute,
 		raise: portIs(taskstate.ReasonPortTimeout), obscure: portIs(taskstate.ReasonPortClosed), repair: putting(webTask("t1", 1)),
@@ -209,7 +215,7 @@ func TestARollbackIsSuggestedOnlyAfterARecentUpdate(t *testing.T) {
 		"rollback":              {rollbackTo: 1},
 		"rollback of a release": {releaseRollbackTo: 1},
 	} {
-		inCluster(t, state.Level, func(c *cluster) {
+		inCluster(t, state.LevelVerdicts-1, func(c *cluster) {
 			spec := c.View().Service("web").Spec
 			history := []appspec.Revision{{Number: 2, Status: appspec.Deployed, RollbackTo: test.releaseRollbackTo}}
 			c.Put(&state.Release{Release: appspec.Release{Name: spec.Labels[stackspec.Label], History: history}})

@@ -25,10 +25,11 @@ const (
 
 // samples are the last reports of the nodes that responded. They are immutable.
 type samples struct {
-	disks   map[string][]usage.Disk   // by node ID
-	proxies map[string]ingress.Report // by node ID
-	routes  map[routeKey]requestHistory
-	paths   map[string]assignment.PathReport // by node ID
+	disks        map[string][]usage.Disk   // by node ID
+	proxies      map[string]ingress.Report // by node ID
+	routes       map[routeKey]requestHistory
+	paths        map[string]assignment.PathReport // by node ID
+	certificates map[string]assignment.Validity   // by node ID
 }
 
 // sampler asks the nodes beside the rounds, so that a slow node delays no problem.
@@ -53,6 +54,9 @@ func (s *sampler) run(ctx context.Context) {
 		if time.Since(disksAt) >= disksEvery {
 			disksAt = time.Now()
 			next.disks = ask(ctx, slices.Collect(v.Nodes()), s.disks)
+			if s.config.Certificate != nil {
+				next.certificates = ask(ctx, slices.Collect(v.Nodes()), s.config.Certificate)
+			}
 		}
 		pathsPause := max(pathsEvery, time.Duration(v.NodeCount())*time.Second/proxiesPerSecond)
 		if s.config.Paths != nil && v.NodeCount() > 1 && time.Since(pathsAt) >= pathsPause {

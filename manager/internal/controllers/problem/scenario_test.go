@@ -62,6 +62,9 @@ func nodeScenarios() []scenario {
 		name: "disk", kind: notify.DiskFull, check: "nodes", audience: "all", delay: 3 * time.Minute,
 		raise: reporting(func(r *reports) { r.diskPercent = 91 }), obscure: silenceNodes, repair: resetReports,
 	}, {
+		name: "node certificate", kind: notify.CertificateExpiring, check: "nodes", audience: "all", delay: time.Minute,
+		raise: reporting(func(r *reports) { r.isRenewalLate = true }), obscure: silenceNodes, repair: resetReports,
+	}, {
 		name: "controller", kind: notify.ControllerFailing, check: "controllers", delay: 30 * time.Second, repair: resetReports,
 		raise: reporting(func(r *reports) {
 			r.failures = []controller.Failure{{Controller: "allocator", Object: controller.Object{Kind: "service", ID: "web"}, Err: errors.New("broken")}}

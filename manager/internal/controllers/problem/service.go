@@ -8,6 +8,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/autoscale"
+	"shoal/api/failure"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/manager/controller"
@@ -82,7 +83,7 @@ func crashingServices(f facts) (found []condition) {
 		name := s.Spec.Name
 		if summary := query.FailureSummary(f.view, s, f.now); summary.Crashing {
 			c := condition{
-				key: key, object: serviceObject(s), stack: stackOf(s), explain: true,
+				key: key, object: serviceObject(s), stack: stackOf(s), explain: true, variant: outageVariant(f, s),
 				summary: "service " + name + " is crashing", cause: summary.Last.Message, fix: "shoal service failures --logs " + name,
 			}
 			if hasFinished(f, s) {
@@ -95,6 +96,15 @@ func crashingServices(f facts) (found []condition) {
 		}
 	}
 	return found
+}
+
+// outageVariant is the same for a service that is down and one that crashes, which alternate.
+func outageVariant(f facts, s *state.Service) string {
+	reason := failure.Crash
+	if last := query.Deref(f.view.FailureCount(s.ID)).Last; last.Kind != "" && last.Kind.OfContainer() {
+		reason = last.Kind
+	}
+	return variantOf(s, string(reason))
 }
 
 func downServices(f facts) (found []condition) {
@@ -110,7 +120,7 @@ func downServices(f facts) (found []condition) {
 		case !progress.Converged: // tasks that have finished their work count as converged
 			c := condition{
 				key: key, object: serviceObject(s), stack: stackOf(s), explain: true, grace: outageGrace(f, s, serviceGrace),
-				since: unplacedSince(f, s), summary: "service " + name + " is down", fix: "shoal why " + name,
+				since: unplacedSince(f, s), summary: "service " + name + " is down", fix: "shoal why " + name, variant: outageVariant(f, s),
 			}
 			if last := query.Deref(f.view.FailureCount(s.ID)).Last; f.now.Sub(last.At) < 2*serviceGrace {
 				c.cause = last.Message

@@ -49,6 +49,8 @@ func checkOf(kinds []kind, p api.Problem) string {
 		return "volumes"
 	case p.Kind == notify.CertificateExpiring && p.Object.Type == api.ObjectCluster:
 		return "root"
+	case p.Kind == notify.CertificateExpiring && p.Object.Type == api.ObjectNode:
+		return "nodes"
 	}
 	if i := slices.IndexFunc(kinds, func(k kind) bool { return k.name == p.Kind }); i >= 0 {
 		return kinds[i].check

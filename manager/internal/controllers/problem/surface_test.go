@@ -34,7 +34,8 @@ type scenario struct {
 }
 
 func scenarios() []scenario {
-	return slices.Concat(nodeScenarios(), pathScenarios(), serviceScenarios(), jobScenarios(), routeScenarios(), certificateScenarios(), volumeScenarios(), gitScenarios())
+	return slices.Concat(nodeScenarios(), pathScenarios(), serviceScenarios(), jobScenarios(), routeScenarios(), certificateScenarios(), volumeScenarios(), gitScenarios(),
+		updateScenarios(), waitScenarios())
 }
 
 func TestEveryKindHasAScenario(t *testing.T) {

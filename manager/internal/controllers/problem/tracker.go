@@ -23,6 +23,8 @@ const (
 	maxTextBytes = 600
 	// forgetAfter is how long a condition that is no problem yet may be unknown before its grace period starts again.
 	forgetAfter = 15 * time.Minute
+	// variantTime is how long a problem must outlast a change to be news. The change may be its repair.
+	variantTime = time.Minute
 )
 
 // tracker turns conditions into problems.
@@ -44,6 +46,9 @@ type sighting struct {
 	isOpen      bool
 	item        Item
 	describedAt time.Time
+
+	variant      string
+	variantSince time.Time
 }
 
 // finding is a condition with its kind.
@@ -129,8 +134,10 @@ func (s *sighting) extend(grace time.Duration, previousRound, now time.Time) {
 // update describes the problem if it has changed or its description is old, and reports whether it used "shoal why".
 func (s *sighting) update(ctx context.Context, f facts, c finding, mayExplain bool) bool {
 	next := c.item(s.first)
+	next.Variant = s.lastingVariant(c.variant, f.now)
 	old := s.item.Problem
 	isSame := next.Kind == old.Kind && next.Severity == old.Severity && next.StartedAt.Equal(old.StartedAt) && next.IsNotice == s.item.IsNotice
+	isSame = isSame && next.Variant == s.item.Variant
 	isCurrent := f.now.Sub(s.describedAt) < describeEvery
 	mustWait := c.explain && !mayExplain
 	if isSame && (isCurrent || mustWait) {
@@ -148,6 +155,17 @@ func (s *sighting) update(ctx context.Context, f facts, c finding, mayExplain bo
 	}
 	s.item = next
 	return explains
+}
+
+func (s *sighting) lastingVariant(current string, now time.Time) string {
+	if current != s.variant {
+		s.variant = current
+		s.variantSince = now
+	}
+	if s.item.Variant == "" || now.Sub(s.variantSince) >= variantTime {
+		return current
+	}
+	return s.item.Variant
 }
 
 func (c finding) item(first time.Time) Item {

@@ -119,6 +119,7 @@ func failedBackups(f facts) (found []condition) {
 		c.object.Name = backup.Object
 		c.summary = "backups are failing for " + backup.Object
 		c.cause = backup.Message
+		c.variant = string(backup.Kind)
 		c.fix = "shoal volume repository ls"
 		if backup.Kind == volumespec.BackupDamaged { // which hides whether new ones succeed
 			c.key = "damaged/" + backup.Object

@@ -8,6 +8,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/rollout"
 	"shoal/internal/taskstate"
 	"shoal/manager/control"
@@ -36,9 +37,9 @@ func (p *planner) plan() []state.Change {
 		return p.retain()
 	}
 	p.due = p.now.Add(pollInterval)
-	switch failure := p.taskFailure(p.service); {
+	switch reason, failure := p.taskFailure(p.service); {
 	case failure != "":
-		return p.abort(failure)
+		return p.abort(reason, failure)
 	case r.Strategy.BlueGreen != nil:
 		return p.blueGreen()
 	}
@@ -49,13 +50,17 @@ func (p *planner) moveTo(r rollout.Status) []state.Change {
 	return []state.Change{control.WithRollout(p.service, r)}
 }
 
-func (p *planner) abort(reason string) []state.Change {
-	return control.PlanAbort(p.view, p.view.RolloutGroup(p.service), reason, p.now)
+func (p *planner) abort(reason api.VerdictReason, message string) []state.Change {
+	return control.PlanUpdateFailure(p.view, p.service, reason, message, p.now)
 }
 
 func (p *planner) retain() []state.Change {
 	if end := p.service.Rollout.RetainedUntil(); p.now.Before(end) {
 		p.due = end
+		return nil
+	}
+	if p.view.VerdictOf(p.service).InDoubt() {
+		p.due = p.now.Add(pollInterval)
 		return nil
 	}
 	return p.moveTo(p.view.EndRollout(p.service, rollout.Promoted, "", p.now))
@@ -65,8 +70,9 @@ func (p *planner) retain() []state.Change {
 func (p *planner) blueGreen() (changes []state.Change) {
 	group, phase := p.view.RolloutGroup(p.service), rollout.Retaining
 	for _, s := range group {
+		_, failure := p.taskFailure(s)
 		switch r := s.Rollout; {
-		case r.Paused || !p.ready(s) || p.taskFailure(s) != "":
+		case r.Paused || !p.ready(s) || failure != "" || p.view.VerdictOf(s).InDoubt():
 			return nil
 		case r.Strategy.BlueGreen.Promote == rollout.PromoteManual && !r.Approved:
 			phase = rollout.Waiting
@@ -92,7 +98,7 @@ func (p *planner) canary() []state.Change {
 	isObserved := p.now.Sub(w.began) >= min(c.Hold/2, 2*hangTime(c))
 	switch held := p.now.Sub(r.Since); {
 	case verdict.failure != "":
-		return p.abort(verdict.failure)
+		return p.abort(api.VerdictCanaryLimit, verdict.failure)
 	case r.NeedsPromotion() || r.Phase == rollout.Starting && !ready:
 	case r.Approved:
 		return p.moveTo(r.AtStep(len(c.Steps), p.now))
@@ -125,18 +131,20 @@ func (p *planner) ready(s *state.Service) bool {
 
 // taskFailure names a failed new task, if the update policy does not tolerate so many. It goes by restart
 // counts, which leave out the tasks that were lost with their nodes.
-func (p *planner) taskFailure(s *state.Service) string {
+func (p *planner) taskFailure(s *state.Service) (api.VerdictReason, string) {
 	tasks := slices.DeleteFunc(slices.Collect(p.view.TasksOfService(s.ID)), func(t *state.Task) bool {
 		return s.RoleOf(t) != rollout.Candidate || t.Desired == taskstate.Remove
 	})
 	slices.SortFunc(tasks, func(a, b *state.Task) int { return a.CreatedAt.Compare(b.CreatedAt) })
 	message, newest := "a new task of service "+s.Spec.Name+" has failed", map[int]*state.Task{}
+	reason := api.VerdictTaskFailed
 	for _, t := range tasks {
 		newest[t.Slot] = t
 		if restart.Ended(t) {
 			message = fmt.Sprintf("task %s has ended: %.300s", query.SlotName(s.Spec.Name, t), cmp.Or(t.Status.Err, "it exited with 0"))
 		}
 		if t.MissedPortCheck() {
+			reason = api.VerdictPortClosed
 			message = fmt.Sprintf("task %s is not ready: %s", query.SlotName(s.Spec.Name, t), t.Status.Message)
 		}
 	}
@@ -149,7 +157,7 @@ func (p *planner) taskFailure(s *state.Service) string {
 		}
 	}
 	if config.FailureAction == swarm.UpdateFailureActionContinue || failed <= config.MaxFailureRatio*float32(len(newest)) {
-		return ""
+		return "", ""
 	}
-	return message
+	return reason, message
 }

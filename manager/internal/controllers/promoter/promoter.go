@@ -1,7 +1,8 @@
-// Package promoter takes canary and blue-green updates from step to step, and aborts those that fail.
+// Package promoter judges updates. Judge stores the verdict on each one, and Controller takes canary and
+// blue-green updates from step to step.
 //
-// It owns Service.Rollout between the requests of users. Request counts stay in the leader's
-// memory, so a new leader keeps the step and its start time, and counts again.
+// It owns state.Verdict, and Service.Rollout between the requests of users. Request counts stay in the
+// leader's memory, so a new leader keeps the step, its start time and the baseline, and counts again.
 package promoter
 
 import (
@@ -11,8 +12,6 @@ import (
 	"time"
 
 	"shoal/api/usage"
-	"shoal/internal/noderpc"
-	"shoal/manager/binding"
 	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
@@ -72,18 +71,11 @@ func (t *term) poll(ctx context.Context) {
 	if len(t.windows) == 0 {
 		return
 	}
-	nodes, reports := v.IngressNodes(), map[string][]usage.Requests{}
-	fanout := noderpc.Fanout[*state.Node]{Nodes: nodes, Down: binding.Down, Timeout: pollTimeout}
-	ask := func(ctx context.Context, n *state.Node) (usage.Report, error) { return t.Usage(ctx, n.ID) }
-	for i, reply := range noderpc.Each(ctx, fanout, ask) {
-		if reply.Err == nil {
-			reports[nodes[i].ID] = reply.Value.Requests
-		}
-	}
+	reports, pause := askProxies(ctx, v, t.Usage)
 	for key, w := range t.windows {
 		w.add(w.read(key.serviceID, reports, now))
 	}
-	t.nextPoll = now.Add(max(pollInterval, time.Duration(len(nodes))*nodeBudget))
+	t.nextPoll = now.Add(pause)
 }
 
 func (t *term) plan(v *state.View, serviceID string, now time.Time) (controller.Result, error) {

@@ -66,13 +66,15 @@ func (w *window) judgeOpen(total sample, margin float64) verdict {
 	return verdict{doubt: text}
 }
 
-// exceeds returns the share that old allows, and whether r is probably above it. A large share
-// cannot double, so the limit is at most halfway to all requests.
+// exceeds returns the share that old allows, and whether r is probably above it.
 func (r ratio) exceeds(old ratio, margin float64) (limit float64, exceeded bool) {
-	limit = min(2*old.share(), (1+old.share())/2) + margin
+	limit = allowedShare(old.share(), margin)
 	isComparable := old.all > 0 && r.bad >= doubtRequests
 	return limit, isComparable && r.share() > limit && r.difference(old) >= doubtEvidence
 }
+
+// allowedShare is twice the old share, plus a margin. A large share cannot double, so it gets halfway to all requests.
+func allowedShare(old, margin float64) float64 { return min(2*old, (1+old)/2) + margin }
 
 func describeIncrease(outcome string, canary, old ratio) string {
 	return fmt.Sprintf("%.1f%% of its %.0f requests %s, against %.1f%% of the old version's",

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/docker/docker/api/types/swarm"
-
 	"shoal/internal/noderpc"
 	"shoal/internal/pki"
 	"shoal/raftstore"
@@ -70,11 +68,8 @@ func (m *Membership) Summon(ctx context.Context) error {
 	}
 }
 
-// missed reports whether a node is not there. One that is ready has a message
-// while it is silent and the brake keeps it from being called down.
-func missed(n *state.Node) bool {
-	return n.Addr != "" && (n.Status.State != swarm.NodeStateReady || n.Status.Message != "")
-}
+// missed reports whether a node is not there.
+func missed(n *state.Node) bool { return n.Addr != "" && !n.InContact() }
 
 func managersOf(v *state.View, peers []raftstore.Peer) (list []pki.Manager) {
 	for _, p := range peers {

@@ -1,0 +1,106 @@
+package problem_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/docker/docker/api/types/mount"
+
+	"shoal/api"
+	"shoal/api/failure"
+	"shoal/api/notify"
+	"shoal/api/volumespec"
+	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
+)
+
+func resetWeb(c *cluster) { c.putWeb(1, nil) }
+
+func (c *cluster) putVerdict(revision uint64, outcome api.VerdictState) {
+	trial := &state.UpdateTrial{Revision: revision, Previous: 1, StartedAt: time.Now()}
+	c.putWeb(1, func(s *state.Service) { s.Trial = trial })
+	result := api.Verdict{Revision: revision, Previous: 1, StartedAt: trial.StartedAt, State: outcome, Message: "30% of its requests fail"}
+	c.Put(&state.Verdict{ServiceID: "web", Result: result})
+}
+
+func updateScenarios() []scenario {
+	return []scenario{{
+		name: "regression", kind: notify.DeployRegressed, check: "deploys", audience: "shop", needsLevel4: true,
+		raise: func(c *cluster) { c.putVerdict(2, api.VerdictRegressed) }, repair: resetWeb,
+	}, {
+		name: "lost login", kind: notify.RouteUnprotected, check: "routes", audience: "shop", needsLevel4: true, repair: resetWeb,
+		raise: func(c *cluster) {
+			c.putWeb(1, func(s *state.Service) { s.LostProtections = []string{"the rollback removes the authentication"} })
+		},
+	}, {
+		name: "killed child", kind: notify.OutOfMemory, check: "services", audience: "shop", needsLevel4: true,
+		raise: func(c *cluster) {
+			c.Put(&state.FailureCount{Subject: "web", LastOOM: failure.Failure{At: time.Now(), Revision: 1, Message: "out of memory"}})
+		},
+		repair: func(c *cluster) {
+			c.putWeb(1, func(s *state.Service) {
+				s.Revision++
+				s.Spec.TaskTemplate.ForceUpdate++
+			})
+		},
+	}, {
+		name: "two writers", kind: notify.TwoWriters, check: "volumes", audience: "shop", needsLevel4: true, delay: 15 * time.Second,
+		raise: raiseSecondWriter, repair: func(c *cluster) { c.Apply(state.Delete(state.KindService, "old")) },
+	}}
+}
+
+func raiseSecondWriter(c *cluster) {
+	mounts := []mount.Mount{{Type: mount.TypeVolume, Source: "shop_data", Target: "/data"}}
+	old, revision := statetest.Service("old", 1, statetest.InStack("shop"))
+	old.Spec.TaskTemplate.ContainerSpec.Mounts = mounts
+	c.putVolume(volumespec.Claim{}, nil)
+	c.Put(old, revision, statetest.Task("t2", "old", 1, "n1", func(t *state.Task) { t.Volumes = []state.TaskVolume{{VolumeID: "v1"}} }))
+	c.putWeb(1, func(s *state.Service) {
+		s.Spec.TaskTemplate.ContainerSpec.Mounts = mounts
+		s.Supersedes = "old"
+	})
+}
+
+// waitScenarios are those of storage. Package release stalls the other waits with the real controllers.
+func waitScenarios() []scenario {
+	backups := volumespec.Claim{Backup: &volumespec.BackupPolicy{To: "offsite", BackupSchedule: volumespec.BackupSchedule{Schedule: "@daily"}}}
+	damage := func(p *state.PersistentVolume) {
+		p.Backups.Damaged = true
+		p.Backups.VerifyError = "a file differs"
+	}
+	return []scenario{
+		volumeScenario(scenario{name: "retention", kind: notify.WaitOverdue, check: "waits", delay: day, needsLevel4: true}, backups, damage),
+		{
+			name: "attachment", kind: notify.WaitOverdue, check: "waits", audience: "shop", delay: day, needsLevel4: true,
+			raise: func(c *cluster) {
+				c.putDisk("", nil)
+				c.Put(&state.Disk{LocationID: "l1", Attachments: []state.DiskAttachment{{NodeID: "n2", State: volumespec.Detaching}}})
+			},
+			repair: func(c *cluster) { c.putDisk("", nil) },
+		},
+	}
+}
+
+func TestAProblemIsAnnouncedAgainWithANewVersionOrCause(t *testing.T) {
+	inCluster(t, state.Level, func(c *cluster) {
+		requesting(10, 10)(c)
+		c.pass(5 * time.Minute)
+		c.putVerdict(2, api.VerdictPassed)
+		c.pass(5 * time.Minute)
+		c.elect()
+		c.pass(5 * time.Minute)
+		c.wantStatuses(notify.RouteFailing, notify.Firing, notify.Firing)
+
+		for range 2 { // a cause that returns is no news
+			c.Apply(state.Delete(state.KindTask, "t1"))
+			c.pass(5 * time.Minute)
+			c.Put(webTask("t1", 1))
+			c.pass(5 * time.Minute)
+		}
+		c.putVerdict(3, api.VerdictPassed) // nor is the repair
+		c.pass(20 * time.Second)
+		requesting(10, 0)(c)
+		c.pass(5 * time.Minute)
+		c.wantStatuses(notify.RouteFailing, notify.Firing, notify.Firing, notify.Firing, notify.Resolved)
+	})
+}
