@@ -21,6 +21,7 @@ type upgrade struct {
 	// nodes are all members, and outdated those that are left to upgrade, in order.
 	nodes, outdated []*host
 	unlockKey       string // secret; empty without autolock
+	problems        problemWatch
 }
 
 // Upgrade replaces shoal on one node after another, and stops at the first problem. destinations
@@ -144,9 +145,17 @@ func (u *upgrade) apply(ctx context.Context, backUp func() error) error {
 		return fmt.Errorf("read the unlock key: %w", err)
 	}
 	u.unlockKey = key.UnlockKey
-	for len(u.outdated) > 0 {
+	u.problems = problemWatch{list: u.manager.Problems}
+	if err := u.problems.check(ctx); err != nil {
+		return err
+	}
+	for isFirst := true; len(u.outdated) > 0; isFirst = false {
 		h := u.outdated[0]
-		if err := u.upgradeNode(ctx, h); err != nil {
+		err := u.upgradeNode(ctx, h)
+		if err == nil {
+			err = u.watchProblems(ctx, h, isFirst)
+		}
+		if err != nil {
 			return fmt.Errorf("%w\nThe upgrade has stopped at this node; 'journalctl -u shoal' on it shows the daemon's log", h.wrap(err))
 		}
 		u.outdated = u.outdated[1:]
