@@ -14,6 +14,7 @@ import (
 	"shoal/api/overview"
 	"shoal/api/rollout"
 	"shoal/cli/format"
+	"shoal/internal/plain"
 	"shoal/internal/taskstate"
 )
 
@@ -21,6 +22,7 @@ import (
 type sight struct {
 	service  swarm.Service
 	rollout  *rollout.Status // while it is pending, there is a summary instead of tasks
+	verdict  *api.Verdict    // nil: managers have none, as for scaling or below feature level 5
 	summary  overview.Service
 	tasks    []api.Task // up to date with the spec
 	outdated []api.Task // still running an older spec; listed only when they matter
@@ -38,6 +40,7 @@ type convergence struct {
 	seen    map[observation]time.Time // when each was first made
 	ready   bool                      // all tasks have been running at some point
 	rolling bool
+	judged  bool        // the leader has been seen judging this change
 	fewest  *uint64     // the lowest replica count seen
 	slots   map[int]int // slot to place in the display
 	reason  string      // why it rolled back
@@ -58,7 +61,7 @@ func (c *convergence) step(s sight, now time.Time) Outcome {
 	if err := c.status(s.service.UpdateStatus); err != nil {
 		return Outcome{Err: err}
 	}
-	r := c.evaluate(s, now)
+	r := c.applyVerdict(s, c.evaluate(s, now))
 	var o Outcome
 	if r.Failure != "" {
 		o.Err = fmt.Errorf("service %s will not converge: %s", s.service.Spec.Name, r.Failure)
@@ -81,6 +84,10 @@ func (c *convergence) step(s sight, now time.Time) Outcome {
 		return Outcome{Err: errors.New("unrecognized service mode")}
 	}
 	o.Frame.Header = c.header(r.Running+r.Complete, r.Desired)
+	if s.verdict.InDoubt() {
+		o.Frame.Footer = "verify: " + plain.Line(s.verdict.Message, 0)
+		return o
+	}
 	if !r.Ready {
 		if c.ready && !s.autoscaled {
 			o.Frame.Footer = "verify: Detected task failure"
@@ -89,7 +96,7 @@ func (c *convergence) step(s sight, now time.Time) Outcome {
 	}
 	c.ready = true
 	if !r.Converged {
-		o.Frame.Footer = fmt.Sprintf("verify: Waiting %d seconds to verify that tasks are stable...", (r.StableAt.Sub(now)+time.Second-1)/time.Second)
+		o.Frame.Footer = fmt.Sprintf("verify: Waiting %d seconds to verify that tasks are stable...", max(1, (r.StableAt.Sub(now)+time.Second-1)/time.Second))
 		return o
 	}
 	o.Frame.Footer = fmt.Sprintf("verify: Service %s converged", s.service.ID)
@@ -98,6 +105,21 @@ func (c *convergence) step(s sight, now time.Time) Outcome {
 		o.Err = fmt.Errorf("service update rolled back: %s", c.reason)
 	}
 	return o
+}
+
+// applyVerdict replaces the client's own conclusion with the leader's, if that is about this change.
+func (c *convergence) applyVerdict(s sight, r converge.Result) converge.Result {
+	c.judged = c.judged || s.verdict.Is(api.VerdictPending)
+	switch {
+	case !c.judged || s.verdict == nil || c.rolling:
+	case s.verdict.Is(api.VerdictPending):
+		r.Failure = ""
+		r.Converged = false
+	case s.verdict.Is(api.VerdictFailed):
+		r.Failure = s.verdict.Message
+		r.Converged = false
+	}
+	return r
 }
 
 // jobResult reads the update status of a job, which managers set once it will get

@@ -23,6 +23,7 @@ import (
 	"shoal/api/overview"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/internal/served"
 )
 
 const (
@@ -61,6 +62,9 @@ func Wait(ctx context.Context, s *command.Shell, api *client.Client, w WaitFlags
 	err := follow(ctx, s, w, ref, source, Display(s, w.Quiet))
 	if err != nil && source.first != nil {
 		printCause(ctx, s.Err, api, source.first)
+	}
+	if err == nil && source.first != nil && !w.Scaling {
+		s.Warn(served.VerdictWarnings(source.first.Spec.Name, source.verdict, source.first.UpdatedAt))
 	}
 	warnOfTasks(s, source.tasks)
 	return err
@@ -174,12 +178,13 @@ func leaveBehind(parent context.Context, s *command.Shell, w WaitFlags, ref stri
 
 // apiSource looks through the API.
 type apiSource struct {
-	api    *client.Client
-	ref    string
-	nodes  map[string]converge.Node
-	looked time.Time      // when the nodes were listed
-	first  *swarm.Service // as it was when the wait began
-	tasks  []api.Task     // as last listed
+	api     *client.Client
+	ref     string
+	nodes   map[string]converge.Node
+	looked  time.Time      // when the nodes were listed
+	first   *swarm.Service // as it was when the wait began
+	tasks   []api.Task     // as last listed
+	verdict *api.Verdict   // as last seen
 }
 
 // nodesEvery: nodes go down within seconds, not milliseconds.
@@ -209,6 +214,8 @@ func (a *apiSource) look(ctx context.Context) (sight, error) {
 	_, labeled := service.Spec.Labels[autoscale.Label]
 	s := sight{service: service.Service, tasks: tasks, nodes: a.nodes, autoscaled: labeled || service.Spec.Autoscale != nil}
 	s.rollout = service.Rollout
+	s.verdict = service.Verdict
+	a.verdict = service.Verdict
 	if s.needsOutdated() {
 		s.outdated, err = a.listOutdated(ctx, tasks)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/containerd/errdefs"
 
@@ -43,13 +44,16 @@ func removeStacks(ctx context.Context, s *command.Shell, api *client.Client, w p
 	var errs []error
 	var blocked []*removal
 	for i, name := range names {
+		later := names[i+1:]
 		r, err := startRemoval(ctx, s, api, name, o)
 		if r != nil && !w.Detach {
-			r.yields = i < len(names)-1
-			err = r.wait(ctx, s, api, w)
+			err = r.wait(ctx, s, api, w, len(later) > 0)
 		}
 		switch {
 		case isAbandoned(err):
+			if len(later) > 0 {
+				fmt.Fprintln(s.Err, "Not removed:", strings.Join(later, ", "))
+			}
 			return err
 		case errors.Is(err, errBlocked):
 			blocked = append(blocked, r)
@@ -58,8 +62,7 @@ func removeStacks(ctx context.Context, s *command.Shell, api *client.Client, w p
 		}
 	}
 	for _, r := range blocked {
-		r.yields = false
-		err := r.wait(ctx, s, api, w)
+		err := r.wait(ctx, s, api, w, false)
 		if isAbandoned(err) {
 			return err
 		}
@@ -79,7 +82,6 @@ var errBlocked = errors.New("the removal waits for an object that is in use")
 type removal struct {
 	name    string
 	volumes []stackspec.Volume
-	yields  bool // wait may return errBlocked
 }
 
 // startRemoval returns nil if there is nothing to wait for.
@@ -153,8 +155,8 @@ func listVolumes(ctx context.Context, api *client.Client, name string, stackErr 
 	return volumes, err
 }
 
-// wait ends when the stack no longer exists.
-func (r *removal) wait(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags) error {
+// wait ends when the stack no longer exists. With yields, it may return errBlocked instead.
+func (r *removal) wait(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, yields bool) error {
 	name := r.name
 	err := progress.Watch(ctx, w.Timeout, progress.Display(s, w.Quiet), func(ctx context.Context) (progress.Outcome, error) {
 		now, err := api.InspectStack(ctx, name)
@@ -169,7 +171,7 @@ func (r *removal) wait(ctx context.Context, s *command.Shell, api *client.Client
 			return progress.Outcome{Frame: f, Err: fmt.Errorf("stack %s was redeployed during removal", name)}, nil
 		}
 		isBlocked := now.Message != "" // a removal has no other message
-		if isBlocked && r.yields {
+		if isBlocked && yields {
 			return progress.Outcome{Frame: f, Err: errBlocked}, nil
 		}
 		return progress.Outcome{Frame: f}, nil

@@ -100,6 +100,7 @@ func waitStack(ctx context.Context, s *command.Shell, api *client.Client, w prog
 		progress.WarnOfStack(ctx, s, api, name)
 	}
 	// The managers' verdict stands, although a task may have stopped or become unready since.
+	last.Services = slices.DeleteFunc(last.Services, func(p stackspec.Progress) bool { return p.DownBefore })
 	changed := unconverged(last)
 	if err == nil && changed != nil {
 		s.Warn([]string{fmt.Sprintf("stack %s had converged, but has changed since: %v", name, changed)})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
@@ -14,20 +15,25 @@ import (
 	"shoal/api/ingress"
 	"shoal/api/stackspec"
 	"shoal/api/usage"
+	"shoal/internal/plain"
 	"shoal/internal/traefiklabel"
 )
 
 // minRequests keeps a single failed request from causing a warning.
 const minRequests = 2
 
+// warningLifetime keeps later commands from repeating what may have been repaired since.
+const warningLifetime = 5 * time.Minute
+
 // Cluster is the part of the API client that [Check] uses.
 type Cluster interface {
 	ListServices(ctx context.Context, options swarm.ServiceListOptions) ([]api.Service, error)
+	InspectStack(ctx context.Context, name string) (stackspec.Stack, error)
 	ServiceUsage(ctx context.Context, refs ...string) ([]usage.ServiceUsage, error)
 	ServiceRevisions(ctx context.Context, ref string) (api.Revisions, error)
 }
 
-// Check returns a warning for each routed service of a stack whose current revision fails most requests, and the IDs of the others.
+// Check returns a warning for each routed service of a stack whose version has passed despite errors, and the IDs of the others.
 // It ignores errors, because the deploy has succeeded, and older managers do not count requests.
 func Check(ctx context.Context, cluster Cluster, stack string) (serviceIDs, warnings []string) {
 	services, _ := cluster.ListServices(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", stackspec.Label+"="+stack))})
@@ -39,7 +45,18 @@ func Check(ctx context.Context, cluster Cluster, stack string) (serviceIDs, warn
 	if len(serviceIDs) == 0 {
 		return nil, nil
 	}
-	samples, _ := cluster.ServiceUsage(ctx, serviceIDs...)
+	unjudged := slices.Clone(serviceIDs)
+	deployed, _ := cluster.InspectStack(ctx, stack)
+	for _, s := range deployed.Services {
+		if s.Verdict != nil && !s.Verdict.RolledBack {
+			unjudged = slices.DeleteFunc(unjudged, func(id string) bool { return id == s.ID })
+			warnings = append(warnings, VerdictWarnings(s.Name, s.Verdict, deployed.UpdatedAt)...)
+		}
+	}
+	if len(unjudged) == 0 {
+		return serviceIDs, warnings
+	}
+	samples, _ := cluster.ServiceUsage(ctx, unjudged...)
 	for _, s := range samples {
 		if !isFailing(ctx, cluster, s) {
 			continue
@@ -51,6 +68,22 @@ func Check(ctx context.Context, cluster Cluster, stack string) (serviceIDs, warn
 	return serviceIDs, warnings
 }
 
+// VerdictWarnings returns what the leader has found wrong with a version that it has not failed. verdict may be nil.
+// now is a recent time by the managers' clock.
+func VerdictWarnings(service string, verdict *api.Verdict, now time.Time) []string {
+	const format = "WARNING: %s runs, but %s; see 'shoal service logs --tail 50 %[1]s'"
+	switch {
+	case verdict.Is(api.VerdictRegressed):
+		return []string{fmt.Sprintf(format, service, plain.Line(verdict.Message, 0))}
+	case verdict == nil || verdict.RolledBack || verdict.Warning == "":
+		return nil
+	case verdict.Is(api.VerdictPassed) && now.Sub(verdict.DecidedAt) > warningLifetime:
+		return nil
+	}
+	return []string{fmt.Sprintf(format, service, plain.Line(verdict.Warning, 0))}
+}
+
+// isFailing stands in for the verdict that older managers lack.
 func isFailing(ctx context.Context, cluster Cluster, s usage.ServiceUsage) bool {
 	if len(s.Revisions) == 0 {
 		return false

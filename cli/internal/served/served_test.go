@@ -8,6 +8,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/ingress"
+	"shoal/api/stackspec"
 	"shoal/api/usage"
 )
 
@@ -19,6 +20,10 @@ func (cluster) ListServices(context.Context, swarm.ServiceListOptions) ([]api.Se
 	services[0].ID = "web"
 	services[0].Spec.Routes = []ingress.Route{{Host: "shop.test", Port: 80}}
 	return services, nil
+}
+
+func (cluster) InspectStack(context.Context, string) (stackspec.Stack, error) {
+	return stackspec.Stack{}, nil
 }
 
 func (c cluster) ServiceUsage(context.Context, ...string) ([]usage.ServiceUsage, error) {

@@ -7,6 +7,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/autoscale"
 	"shoal/api/jobspec"
 	"shoal/api/overview"
@@ -31,6 +32,7 @@ type serviceData struct {
 	overview.Service
 	Job        bool
 	Update     *swarm.UpdateStatus
+	Verdict    *api.Verdict
 	Facts      []fact
 	Tasks      taskTable
 	Runs       []jobspec.Run
@@ -58,6 +60,7 @@ func servicePage(ctx context.Context, r request) (page, error) {
 	back := serviceRollback(stored.Revisions)
 	tasks.Terminals = r.Identity.CanDeploy(summary.Stack)
 	data := serviceData{Service: summary, Job: isJob(summary), Update: service.UpdateStatus, Facts: serviceFacts(service), Tasks: tasks}
+	data.Verdict = service.Verdict
 	data.Revision, data.HasContainerFacts = back.From, len(containerFacts(service.Spec, specdiff.Masker{})) > 0
 	if data.Job {
 		data.Runs, err = r.Client.ListJobRuns(ctx, summary.ID)
