@@ -30,6 +30,7 @@ var journeySteps = []struct {
 	{name: "Install", take: (*journey).install},
 	{name: "CreateCluster", take: (*journey).createCluster},
 	{name: "Deploy", take: (*journey).deploy},
+	{name: "BadRelease", take: (*journey).badRelease},
 	{name: "Update", take: (*journey).update},
 	{name: "Inspect", take: (*journey).inspect},
 	{name: "AddGitSource", take: (*journey).addGitSource},
@@ -81,6 +82,15 @@ func (j *journey) deploy(t *testing.T) {
 	}
 	j.awaitPage(t, shopDomain, "no products") // the certificate can follow the deploy
 	harness.Contains(t, j.judge(t, "shoal deploy shop", j.shop.startTraffic(t, j.hosts)), "no changes")
+}
+
+// badRelease forgets the migration that its code needs, so its home page responds with 500.
+func (j *journey) badRelease(t *testing.T) {
+	j.run(t, `sed -i.good 's/^VERSION = .*/VERSION = "bad"/; s/select id, name/&, price/' shop/web.py`)
+	bad := step{name: "shoal deploy shop", isBad: true, before: release{App: service{Version: j.version}}}
+	output := j.judgeStep(t, bad, j.shop.startTraffic(t, j.hosts))
+	harness.Contains(t, output, "GET "+shopDomain+"/ gets the status 500", "port_check", "was rolled back", `column "price" does not exist`)
+	j.run(t, "mv shop/web.py.good shop/web.py")
 }
 
 // update releases code that needs a migration. The old worker cannot finish its job before the new version serves.

@@ -164,7 +164,14 @@ func (j *journey) problems(t *testing.T) (problems []api.Problem) {
 // judge runs a command in the shop's directory, and applies the observer's verdicts to it.
 func (j *journey) judge(t *testing.T, command string, clients *traffic) (output string) {
 	t.Helper()
-	o := observation{step: step{name: command, after: release{App: service{Version: j.version}}}, began: time.Now()}
+	return j.judgeStep(t, step{name: command, after: release{App: service{Version: j.version}}}, clients)
+}
+
+// judgeStep takes the name of the step as its command.
+func (j *journey) judgeStep(t *testing.T, planned step, clients *traffic) (output string) {
+	t.Helper()
+	command := planned.name
+	o := observation{step: planned, began: time.Now()}
 	output, o.exitCode = j.try(t, "cd shop; "+command)
 	o.returned = time.Now()
 	o.visits = j.shop.visit(t.Context(), j.runningHosts())

@@ -53,6 +53,7 @@ func TestObserver(t *testing.T) {
 			return nil
 		})
 	}
+	t.Run("Guards", s.checkGuards)
 	harness.Must(t, seeds.Wait())
 }
 

@@ -60,25 +60,6 @@ func TestProblemsMatchWhatClientsSee(t *testing.T) {
 	for _, o := range outages {
 		s.awaitMessage(t, o, notify.Resolved)
 	}
-	s.deployBadRelease(t)
-}
-
-// deployBadRelease deploys a version that listens and responds with 500, and rolls it back.
-func (s *shop) deployBadRelease(t *testing.T) {
-	t.Helper()
-	const warning = "shop_web runs, but fails"
-	file := filepath.Join(s.dir, "bad.yaml")
-	content := strings.Replace(fmt.Sprintf(shopFile, s.dir, s.victim.Name), "/nginx.conf:", "/bad.conf:", 1)
-	harness.Must(t, os.WriteFile(file, []byte(content), 0o644))
-	harness.Must(t, os.WriteFile(filepath.Join(s.dir, "bad.conf"), []byte(strings.ReplaceAll(shopConfiguration, "200", "500")), 0o644))
-	run := func(arguments string) string {
-		return harness.OnHost(t, s.via, "%s -H unix://%s %s 2>&1", harness.ShoalBin(t), s.via.ShoalSocket(), arguments)
-	}
-	harness.Contains(t, run("deploy --resolve-image never -c "+file+" shop"), warning)
-	if out := run("stack rollback shop"); strings.Contains(out, warning) {
-		t.Errorf("the rollback warns about the version that it has replaced:\n%s", out)
-	}
-	s.awaitClients(t)
 }
 
 // shop is a stack with a client for each of its routes.
