@@ -97,8 +97,10 @@ func (r round) awaited(follower *state.Job) (names []string) {
 func (p predecessor) sharesRound(last predecessor, failedRound time.Time) bool {
 	// A success that is left from a failed round counts only with a repetition of that round.
 	isLeftOver := !p.endedAt.After(failedRound) && last.endedAt.After(failedRound)
-	isRepetition := !p.isManual && (last.isManual || (last.period > 0 && 2*last.period <= p.period))
-	if isLeftOver && !isRepetition {
+	// If all runs are manual and p came last, another run of the failed job may as well begin the next round.
+	isRetry := last.isManual && (!p.isManual || p.endedAt.Before(failedRound))
+	isMoreFrequent := !last.isManual && last.period > 0 && 2*last.period <= p.period
+	if isLeftOver && !isRetry && !isMoreFrequent {
 		return false
 	}
 	// After an extra or a missed run, the next one of p is the partner if it is much nearer.

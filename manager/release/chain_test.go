@@ -19,6 +19,7 @@ func TestAJobCombinesOnlyRunsOfOneRound(t *testing.T) {
 	}{
 		"manual rounds":            {never, never, "o p o! p o p o p", "o p r o p o p r o p r"},
 		"retry within the round":   {never, never, "o! o p", "o o p r"},
+		"retry of the last run":    {never, never, "p o! o", "p o o r"},
 		"newest run has failed":    {never, never, "o o! p o p", "o o p o p r"},
 		"the first one fails":      {early, late, "1h! 1h 1h", "o p o p r o p r"},
 		"the last one fails":       {late, early, "1h! 1h 1h", "p o p o r p o r"},
