@@ -22,8 +22,7 @@ type failedAttempt struct {
 // suggestsLostNode reports whether nothing came back from the task's node.
 func (a failedAttempt) suggestsLostNode() bool {
 	hungUntilWithdrawn := a.withdrawn && a.latency >= dialTimeout
-	neverConnected := !a.sent && !a.withdrawn
-	return !a.refused && (neverConnected || hungUntilWithdrawn)
+	return !a.refused && (!a.sent || hungUntilWithdrawn)
 }
 
 func (x *exchange) noteFailure(b *backend, err error) failedAttempt {
