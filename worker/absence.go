@@ -13,7 +13,7 @@ import (
 // a manager before it restarts them, because they have long been replaced, updated or removed.
 const maxAbsence = 24 * time.Hour
 
-// lastRunFile is empty. Its modification time is when the daemon was last running.
+// lastRunFile has only the format. Its modification time is when the daemon was last running.
 const lastRunFile = "last-run"
 
 func wasLongAbsent(dir string, now time.Time) bool {
@@ -27,7 +27,7 @@ func (w *Worker) recordRunning(ctx context.Context) error {
 		pause := time.Minute
 		if !w.isOutdated.Load() {
 			pause = time.Hour
-			if err := os.WriteFile(filepath.Join(w.cfg.Dir, lastRunFile), nil, 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join(w.cfg.Dir, lastRunFile), []byte(format), 0o600); err != nil {
 				w.log.Warn("failed to record that the daemon is running", "error", err)
 			}
 		}

@@ -5,11 +5,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"io"
 	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"sync"
+	"time"
 
 	"shoal/api/assignment"
 	"shoal/api/ingress"
@@ -18,18 +20,24 @@ import (
 const (
 	userAgent      = "shoal-port-check"
 	maxHeaderBytes = 1 << 20
+	// The body may be a download or an endless stream.
+	maxBodyBytes = 1 << 20
+	bodyTime     = 100 * time.Millisecond
 )
 
 // Dial connects to a task.
 type Dial func(context.Context, netip.AddrPort) (net.Conn, error)
 
-// Send returns the status of one request. It follows no redirect, and does not wait for the body.
+// Send returns the status of one request. It follows no redirect, and a body that breaks off at once counts as no response.
 func Send(ctx context.Context, dial Dial, addr netip.Addr, r assignment.RouteRequest) assignment.Response {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	transport := &http.Transport{
 		DialContext: func(context.Context, string, string) (net.Conn, error) {
 			return dial(ctx, netip.AddrPortFrom(addr, r.Port))
 		},
 		TLSClientConfig:        &tls.Config{InsecureSkipVerify: true}, // as in the proxy
+		DisableCompression:     true,
 		DisableKeepAlives:      true,
 		MaxResponseHeaderBytes: maxHeaderBytes,
 		Protocols:              new(http.Protocols),
@@ -43,7 +51,17 @@ func Send(ctx context.Context, dial Dial, addr netip.Addr, r assignment.RouteReq
 		return assignment.NoResponse
 	}
 	defer response.Body.Close()
+	defer time.AfterFunc(bodyTime, cancel).Stop()
+	isUpgrade := response.StatusCode == http.StatusSwitchingProtocols // whose body ignores the context
+	if !isUpgrade && breaksOff(response.Body) && ctx.Err() == nil {
+		return assignment.NoResponse
+	}
 	return assignment.Response(response.StatusCode)
+}
+
+func breaksOff(body io.Reader) bool {
+	_, err := io.Copy(io.Discard, io.LimitReader(body, maxBodyBytes))
+	return err != nil
 }
 
 func newRequest(addr netip.Addr, r assignment.RouteRequest) *http.Request {

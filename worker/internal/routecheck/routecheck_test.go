@@ -41,6 +41,12 @@ func TestSample(t *testing.T) {
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()
 	})
+	mux.HandleFunc("/client", func(w http.ResponseWriter, r *http.Request) {
+		if _, err := netip.ParseAddr(r.Header.Get("X-Forwarded-For")); err != nil {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	})
+	mux.HandleFunc("/short", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "10") })
 	mux.HandleFunc("/once", func(w http.ResponseWriter, _ *http.Request) {
 		if !hasFailed.Swap(true) {
 			w.WriteHeader(http.StatusInternalServerError)
@@ -55,6 +61,8 @@ func TestSample(t *testing.T) {
 		"a.test/moved:80":             {302},
 		"a.test/closes:80":            {assignment.NoResponse},
 		"a.test/stream:80":            {200},
+		"a.test/client:80":            {200},
+		"a.test/short:80":             {assignment.NoResponse},
 		"a.test/once:80":              {200},
 		"a.test:80,method=POST":       nil,
 		"a.test:80,port_check=off":    nil,
