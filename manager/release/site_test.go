@@ -60,6 +60,7 @@ type site struct {
 	rates    map[string]float64 // mean requests per second, by path
 	random   *rand.Rand
 
+	isSilent  bool                                 // the proxy reports nothing
 	asked     int                                  // requests of the cluster itself
 	failed    int                                  // requests of clients
 	expected  map[string][]assignment.RouteRequest // by task
@@ -152,7 +153,7 @@ func (s *site) serveSecond(v *state.View) {
 
 func (s *site) report(v *state.View) (report usage.Report) {
 	web := v.ServiceByName("shop_web")
-	if web == nil {
+	if web == nil || s.isSilent {
 		return report
 	}
 	stalled := map[uint64]uint64{} // has the revisions with a running task

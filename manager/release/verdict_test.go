@@ -20,6 +20,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/manager/orchestrator/update"
+	"shoal/raftstore/state/statetest"
 )
 
 func runWithSite(t *testing.T, test func(*cluster)) {
@@ -296,7 +297,13 @@ func TestAFailedVersionThatIsLeftInPlace(t *testing.T) {
 func TestAVerdictOutlastsChangesDuringTheUpdate(t *testing.T) {
 	for name, change := range map[string]func(*cluster){
 		"election": (*cluster).elect,
-		"scaling":  func(c *cluster) { c.editWeb(func(s *api.ServiceSpec) { s.Mode.Replicated.Replicas = new(uint64(2)) }) },
+		"restart of the leader and its proxy": func(c *cluster) {
+			c.locked(func() { c.site.isSilent = true })
+			c.elect()
+			c.wait(15 * time.Second)
+			c.locked(func() { c.site.isSilent = false })
+		},
+		"scaling": func(c *cluster) { c.editWeb(func(s *api.ServiceSpec) { s.Mode.Replicated.Replicas = new(uint64(2)) }) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			runWithSite(t, func(c *cluster) {
@@ -395,4 +402,19 @@ func TestARejectedTaskNeverGetsVisitors(t *testing.T) {
 			c.locked(func() { c.equal("failed requests", strconv.Itoa(c.site.failed), "0") })
 		})
 	}
+}
+
+func TestTheOldVersionIsReplacedDuringAPausedUpdate(t *testing.T) {
+	runWithSite(t, func(c *cluster) {
+		c.setProgram("web:2", always(http.StatusInternalServerError))
+		c.changeStack("", c.webStack("web:1", policy(swarm.UpdateConfig{Order: swarm.UpdateOrderStartFirst, Parallelism: 1})))
+		node := slices.Collect(c.store.View().TasksOfService(c.web().ID))[0].NodeID
+		c.updateImage("web:2")
+		c.starts()
+		c.editNode(node, statetest.Down)
+		c.wait(time.Minute)
+		c.equal("started", c.starts(), "web=web:1")
+		c.post("/shoal/v1/services/shop_web/resume", nil)
+		c.equal("started after the resumption", c.starts(), "web=web:2")
+	})
 }

@@ -7,6 +7,8 @@ import (
 
 	"shoal/api"
 	"shoal/api/ingress"
+	"shoal/manager/controller"
+	"shoal/manager/query"
 )
 
 const (
@@ -64,7 +66,8 @@ func degradedRoutes(f facts) (found []condition) {
 			match := r.Match()
 			key := "errors/" + match
 			t := f.samples.routes[routeKey{serviceID: s.ID, match: match}].trend
-			isLasting := t.risen >= riseBatches && t.batchSince.Sub(t.risenSince) >= riseTime
+			updatedAt := query.Deref(query.Deref(s.UpdateStatus).StartedAt) // that may have been the repair
+			isLasting := t.risen >= riseBatches && t.batchSince.Sub(controller.Later(t.risenSince, updatedAt)) >= riseTime
 			switch {
 			case t.risen == 0 && t.calm > 0:
 			case !isLasting, f.view.Problem("route/"+match) != nil, f.view.VerdictOf(s).Is(api.VerdictRegressed):

@@ -174,6 +174,13 @@ func (o *observer) observe(ctx context.Context, v *state.View, s *state.Service,
 	if comparesTraffic(v, s) {
 		found = t.compare(baseline)
 	}
+	if stored := v.VerdictOf(s); isFirstRound && stored.InDoubt() && baseline.Recent.Requests > 0 {
+		e.traffic = suspicion{reason: stored.Reason, message: stored.Message}
+	}
+	// Only requests that succeed end a suspicion. Their proxy may have stopped reporting.
+	if found.reason == "" && successes(t.updated) < doubtRequests {
+		found = suspicion{reason: e.traffic.reason, message: e.traffic.message}
+	}
 	e.traffic = found.following(e.traffic, time.Now())
 	o.requestPaths(ctx, task, requestsFor(v, s), baseline, e)
 }

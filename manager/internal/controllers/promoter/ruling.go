@@ -160,11 +160,13 @@ func (c *ruling) faults() (faults []fault) {
 	return faults
 }
 
+// limitFor is about a version that has visitors, so a port_check that allows for a long start applies only in part.
 func (c *ruling) limitFor(s suspicion) time.Duration {
+	usual := errorTime
 	if s.reason == api.VerdictNoResponse {
-		return c.portCheckOr(slowTime)
+		usual = slowTime
 	}
-	return c.portCheckOr(errorTime)
+	return min(c.portCheckOr(usual), maxDoubtTime)
 }
 
 // portCheckOr prefers the time that the user has given the routes.
