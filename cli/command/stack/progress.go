@@ -85,7 +85,8 @@ func (p *stackProgress) step(s stackSight, now time.Time) progress.Outcome {
 	case s.stack.Phase == stackspec.RolledBack:
 		o.Err = p.failed(s.stack, "; the stack was rolled back (--atomic=false keeps failed tasks for debugging)")
 	case s.stack.Phase == stackspec.Failed && (p.asked || s.stack.Revision > p.revision):
-		o.Err = p.failed(s.stack, "; run 'shoal stack rollback "+p.name+"' to restore the last revision that worked")
+		o.Err = p.failed(s.stack, "; deploy a correction or, if 'shoal stack history "+p.name+"' marks a revision as previous, "+
+			"run 'shoal stack rollback "+p.name+"' to restore the last revision that worked")
 	case s.stack.Phase == stackspec.Failed:
 		o.Err = p.failed(s.stack, "; the failed deployment was left in place, run 'shoal stack rollback "+p.name+"' to roll back")
 	case p.timeout > 0 && (!back || p.asked) && now.Sub(cmp.Or(p.restarted, p.began)) > p.timeout+patienceOfManagers:

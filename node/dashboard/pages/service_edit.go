@@ -38,7 +38,7 @@ func editAction(s overview.Service) action {
 	if !isJob(s) {
 		a.Fields = append(a.Fields, field{
 			Name: "rollback", Label: "Roll back if the update fails", Type: "checkbox", Value: "--update-failure-action=rollback", Checked: true,
-			Hint: "Without a readiness probe or a health check, a version that responds with errors does not count as failed.",
+			Hint: "It fails if its tasks crash or fail their checks, or if its routes respond worse than before.",
 		})
 	}
 	return a
