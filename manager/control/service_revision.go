@@ -119,6 +119,10 @@ func (p *Proposal) revise(v *state.View, old *state.Service) []state.Change {
 	revision = append(revision, recordRoutes(v, old, s, run)...)
 	p.updateRollout(v, old, s)
 	s.Trial = p.nextTrial(v, old, s)
+	if last := v.VerdictOf(old); last.Is(api.VerdictFailed) && last.Reason.OfResponses() && s.Trial != nil && !s.Rollout.TwoSets() {
+		s.PreviousSpec = old.PreviousSpec // no rollback is to restore the rejected version
+		s.PreviousRevision = old.PreviousRevision
+	}
 	if isNewVersion := s.Trial != nil && s.Trial != old.Trial; isNewVersion {
 		s.LostProtections = nil
 	}

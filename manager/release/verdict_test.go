@@ -19,7 +19,10 @@ import (
 	"shoal/api/rollout"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator/update"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
 
@@ -73,8 +76,16 @@ func (c *cluster) problem(kind notify.Kind) api.Problem {
 }
 
 // updateImage sends the request of "service update", which the dashboard's Edit sends too.
-func (c *cluster) updateImage(image string) bool {
-	c.editWeb(func(s *api.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = image })
+func (c *cluster) updateImage(image string, edits ...func(*api.ServiceSpec)) bool {
+	if c.web() == nil {
+		return c.changeStack("", c.webStack(image)) == stackspec.Deployed
+	}
+	c.editWeb(func(s *api.ServiceSpec) {
+		s.TaskTemplate.ContainerSpec.Image = image
+		for _, edit := range edits {
+			edit(s)
+		}
+	})
 	c.until("the update", func() bool { return !update.Active(c.web()) && !c.verdict().Is(api.VerdictPending) })
 	return c.web().UpdateStatus.State == swarm.UpdateStateCompleted
 }
@@ -89,10 +100,10 @@ func entryPoints() map[string]func(c *cluster, image string) bool {
 			return c.changeStack("", c.webStack(image, blueGreen)) == stackspec.Deployed
 		},
 		"service": func(c *cluster, image string) bool {
-			if c.web() == nil {
-				return c.changeStack("", c.webStack(image)) == stackspec.Deployed
-			}
 			return c.updateImage(image)
+		},
+		"edit": func(c *cluster, image string) bool {
+			return c.updateImage(image, policy(swarm.UpdateConfig{Parallelism: 1, FailureAction: swarm.UpdateFailureActionRollback}))
 		},
 		"chart": func(c *cluster, image string) bool {
 			content := chart(image)
@@ -397,7 +408,7 @@ func TestARejectedTaskNeverGetsVisitors(t *testing.T) {
 				c.updateImage(image)
 				c.verdictIs(api.VerdictFailed, api.VerdictServerErrors)
 			}
-			c.post("/shoal/v1/services/shop_web/rollback", nil)
+			c.updateImage("unlistening")
 			c.equal("image", c.webImage(), "web:1")
 			c.locked(func() { c.equal("failed requests", strconv.Itoa(c.site.failed), "0") })
 		})
@@ -416,5 +427,29 @@ func TestTheOldVersionIsReplacedDuringAPausedUpdate(t *testing.T) {
 		c.equal("started", c.starts(), "web=web:1")
 		c.post("/shoal/v1/services/shop_web/resume", nil)
 		c.equal("started after the resumption", c.starts(), "web=web:2")
+	})
+}
+
+func TestAHealthCheckThatFailsAfterItsEarlySuccess(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.changeStack("", c.webStack("web:1"))
+		c.post(shopStack, c.webStack("web:2", policy(swarm.UpdateConfig{Monitor: time.Minute})))
+		relapsed := *query.LastTask(c.store.View(), c.web().ID, c.verdict().StartedAt)
+		relapsed.Status.Provisional = true
+		relapsed.Status.Reason = taskstate.ReasonUnhealthy
+		relapsed.Status.NotReady = "the health check fails now"
+		c.store.Put(&relapsed)
+		c.wait(time.Minute)
+		c.stackIs(stackspec.RolledBack, "the health check fails now")
+	})
+}
+
+func TestATaskOnAnIsolatedNodeHasAWarning(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.changeStack("", c.webStack("web:1"))
+		node := get[[]api.Task](c, "/tasks")[0].NodeID
+		c.term.Stop() // it would end the problem
+		c.store.Put(&state.Problem{Problem: api.Problem{ID: "path/" + node, Kind: notify.PathBroken, Object: api.ProblemObject{Name: node}}})
+		c.contains(get[[]api.Task](c, "/tasks")[0].Warning, "runs on node "+node+", whose network")
 	})
 }

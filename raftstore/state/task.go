@@ -256,7 +256,8 @@ func (v *View) StorableStatus(s taskstate.Status) taskstate.Status {
 	if s.Anonymous != nil && !v.HasLevel(LevelProblems) {
 		s.Anonymous = nil
 	}
-	if s.OOMKills != 0 && !v.HasLevel(LevelVerdicts) {
+	if (s.OOMKills != 0 || s.Response != 0) && !v.HasLevel(LevelVerdicts) {
+		s.Response = 0
 		s.OOMKills = 0
 	}
 	return s

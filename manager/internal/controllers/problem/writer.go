@@ -14,13 +14,7 @@ import (
 // secondWriters finds a renamed service that runs beside itself under its old name.
 func secondWriters(f facts) (found []condition) {
 	for s := range activeServices(f.view) {
-		if stackOf(s) == "" || len(query.Deref(s.Spec.TaskTemplate.ContainerSpec).Mounts) == 0 {
-			continue
-		}
-		for old := range f.view.ServicesOfStack(stackOf(s)) {
-			if s.Supersedes != old.ID && !renamedByDocker(f.view, old, s) {
-				continue
-			}
+		for _, old := range formerSelves(f.view, s) {
 			key := "writers/" + old.ID + "/" + s.ID
 			switch volume := binding.CommonWritable(f.view, &old.Spec, &s.Spec); {
 			case volume == "", isStopped(old):
@@ -39,17 +33,32 @@ func secondWriters(f facts) (found []condition) {
 	return found
 }
 
+// formerSelves returns the services that s has probably been renamed from.
+func formerSelves(v *state.View, s *state.Service) []*state.Service {
+	if old := v.Service(s.Supersedes); old != nil {
+		return []*state.Service{old}
+	}
+	if stackOf(s) == "" || len(query.Deref(s.Spec.TaskTemplate.ContainerSpec).Mounts) == 0 || wasChecked(v, s) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Collect(v.ServicesOfStack(stackOf(s))), func(old *state.Service) bool { return !renamedByDocker(old, s) })
+}
+
 // renamedByDocker recognizes a rename by "docker stack deploy", which does not say what its file has. But it writes
 // every service of the file, so one that it has left out was last written before the new one was created.
-func renamedByDocker(v *state.View, old, s *state.Service) bool {
+func renamedByDocker(old, s *state.Service) bool {
 	if s.CreatedAt.Sub(old.UpdatedAt) < 2*checkEvery {
 		return false
 	}
 	was := query.Deref(old.Spec.TaskTemplate.ContainerSpec)
 	is := s.Spec.TaskTemplate.ContainerSpec
+	return slices.Equal(was.Command, is.Command) && slices.Equal(was.Args, is.Args) && pin.SameRepository(was.Image, is.Image)
+}
+
+// wasChecked reports whether a deploy of shoal has included s. That refuses a rename, or marks it.
+func wasChecked(v *state.View, s *state.Service) bool {
 	deployed := query.Deref(v.StackRevision(stackOf(s), query.Deref(v.Stack(stackOf(s))).Revision))
-	wasChecked := slices.ContainsFunc(deployed.Spec.Services, func(d stackspec.Service) bool { return d.Name == s.Spec.Name })
-	return !wasChecked && slices.Equal(was.Command, is.Command) && slices.Equal(was.Args, is.Args) && pin.SameRepository(was.Image, is.Image)
+	return slices.ContainsFunc(deployed.Spec.Services, func(d stackspec.Service) bool { return d.Name == s.Spec.Name })
 }
 
 func runOnOneVolume(v *state.View, a, b *state.Service) bool {

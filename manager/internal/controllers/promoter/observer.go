@@ -110,7 +110,7 @@ func (o *observer) measure(ctx context.Context, v *state.View, s *state.Service)
 	}
 	old := newestReady(v, s, false)
 	if old == nil {
-		followsFailure := s.Trial.Previous != s.PreviousRevision // which may have replaced the last good task
+		followsFailure := s.Trial.Previous != s.PreviousRevision || s.Trial.Previous == last.Result.Previous // which may have replaced the last good task
 		if s.WakesOnConnection() || followsFailure {
 			b.Routes = pending.Working
 		}

@@ -72,6 +72,12 @@ func TestRun(t *testing.T) {
 		"running task":               {Check{Ports: one, Started: true}, program{}, "10s: no connection to route port 80 within 10s"},
 		"own timeout":                {Check{Ports: patient}, program{0, "127.0.0.1:80"}, "20m0s: no connection to route port 80 within 20m0s"},
 		"fills a volume on loopback": {Check{Ports: one, Stateful: true}, program{0, "127.0.0.1:80"}, "5m0s: no connection to route port 80 within 5m0s"},
+		"new volume": {
+			Check{Ports: one, NewVolumes: []string{"data"}},
+			program{},
+			"5m0s: no connection to route port 80 within 5m0s: connection refused; correct the route's port, or allow more time with the " +
+				"route option port_check; the new volume data may be only partly initialized",
+		},
 		"other port": {
 			Check{Ports: one},
 			program{0, "127.0.0.11:41234 0.0.0.0:3000 [::]:3000"},
