@@ -33,7 +33,7 @@ type Cluster interface {
 	ServiceRevisions(ctx context.Context, ref string) (api.Revisions, error)
 }
 
-// Check returns a warning for each routed service of a stack whose version has passed despite errors, and the IDs of the others.
+// Check returns the IDs of the services whose routes to print, and a warning for each version that has passed despite errors.
 // It ignores errors, because the deploy has succeeded, and older managers do not count requests.
 func Check(ctx context.Context, cluster Cluster, stack string) (serviceIDs, warnings []string) {
 	services, _ := cluster.ListServices(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", stackspec.Label+"="+stack))})
