@@ -36,6 +36,8 @@ type Config struct {
 	Resolver string
 	// OnRequest is called before each request to the API. Optional.
 	OnRequest func(*http.Request)
+	// Wrap returns a handler that replaces the API. Optional.
+	Wrap func(api http.Handler) http.Handler
 }
 
 // Authority is a running pebble.
@@ -57,6 +59,9 @@ func Start(t testing.TB, c Config) *Authority {
 	validator := va.New(log, int(c.HTTPPort), 0, false, c.Resolver, store)
 	frontend := wfe.New(log, store, validator, issuer, []string{"pebble.test"}, false, false, 0, 0)
 	api := frontend.Handler()
+	if c.Wrap != nil {
+		api = c.Wrap(api)
+	}
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c.OnRequest != nil {
 			c.OnRequest(r)

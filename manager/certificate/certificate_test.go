@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -201,6 +202,47 @@ func TestNewLeaderResumesTheOrder(t *testing.T) {
 		cancel()
 		f.lead(t.Context())
 		if c, key := f.issued("a.test", ca), stored.Load().Order.Key; key == nil || !bytes.HasSuffix(c.PEM, key) {
+			t.Errorf("%s: the certificate is not from the first order", step)
+		}
+	}
+}
+
+// delayFirst holds the first request for a step back until just before the second one, and calls onHeld when it arrives.
+func delayFirst(step string, onHeld func(), api http.Handler) http.Handler {
+	var count atomic.Int32
+	held := make(chan *http.Request, 1)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.URL.Path, step) {
+			api.ServeHTTP(w, r)
+			return
+		}
+		switch count.Add(1) {
+		case 1:
+			body, _ := io.ReadAll(r.Body)
+			late := r.Clone(context.WithoutCancel(r.Context()))
+			late.Body = io.NopCloser(bytes.NewReader(body))
+			held <- late
+			onHeld()
+			return
+		case 2:
+			api.ServeHTTP(httptest.NewRecorder(), <-held)
+		}
+		api.ServeHTTP(w, r)
+	})
+}
+
+func TestALateRequestOfTheOldLeaderKeepsTheOrder(t *testing.T) {
+	t.Parallel()
+	for _, step := range []string{"/chalZ/", "/finalize-order/"} {
+		f := newFixture(t)
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		ca := f.useAuthority(acmetest.Config{Wrap: func(api http.Handler) http.Handler { return delayFirst(step, cancel, api) }})
+		f.route(ingress.TLSAuto, "a.test")
+		f.lead(ctx)()
+		cancel()
+		key := f.View().Certificate("a.test").Order.Key
+		f.lead(t.Context())
+		if c := f.issued("a.test", ca); key == nil || !bytes.HasSuffix(c.PEM, key) {
 			t.Errorf("%s: the certificate is not from the first order", step)
 		}
 	}

@@ -171,7 +171,21 @@ func (a *attempt) initiate(ctx context.Context, account acme.Account, authz acme
 		}
 	}
 	_, err := a.client.InitiateChallenge(ctx, account, challenge)
-	return err
+	if !isProblem(err, acme.ProblemTypeMalformed) {
+		return err
+	}
+	// The same request from the previous leader may have arrived in the meantime.
+	authz, errRead := a.client.GetAuthorization(ctx, account, authz.Location)
+	isPending := func(c acme.Challenge) bool { return c.Type == kind && c.Status == acme.StatusPending }
+	if slices.ContainsFunc(authz.Challenges, isPending) {
+		return err
+	}
+	return errRead
+}
+
+func isProblem(err error, problemType string) bool {
+	problem, responded := errors.AsType[acme.Problem](err)
+	return responded && problem.Type == problemType
 }
 
 func (a *attempt) finalize(ctx context.Context, account acme.Account, order acme.Order, keyPEM []byte) (acme.Order, error) {
@@ -183,5 +197,14 @@ func (a *attempt) finalize(ctx context.Context, account acme.Account, order acme
 	if err != nil {
 		return order, err
 	}
-	return a.client.FinalizeOrder(ctx, account, order, csr)
+	finalized, err := a.client.FinalizeOrder(ctx, account, order, csr)
+	if !isProblem(err, acme.ProblemTypeOrderNotReady) {
+		return finalized, err
+	}
+	// As in initiate, the previous leader may have done it.
+	order, errRead := a.client.GetOrder(ctx, account, acme.Order{Location: order.Location})
+	if order.Status == acme.StatusReady {
+		return order, err
+	}
+	return order, errRead
 }
