@@ -27,6 +27,7 @@ func (w *Worker) withPortChecks(tasks []assignment.Task) []assignment.Task {
 		return tasks
 	}
 	checks := map[string][]assignment.PortCheck{}
+	warmUps := map[string][]assignment.RouteRequest{}
 	for i := range tasks {
 		t := &tasks[i]
 		s := k.Services[t.ServiceID]
@@ -36,8 +37,10 @@ func (w *Worker) withPortChecks(tasks []assignment.Task) []assignment.Task {
 		}
 		if _, isKnown := checks[s.ID]; !isKnown {
 			checks[s.ID] = s.PortChecks()
+			warmUps[s.ID] = s.WarmUpRequests()
 		}
 		t.PortChecks = checks[s.ID]
+		t.WarmUp = warmUps[s.ID]
 		t.Requests = s.ExpectedRequests(t.Revision)
 		for _, p := range s.Ports {
 			if p.Protocol == "tcp" {

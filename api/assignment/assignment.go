@@ -88,6 +88,7 @@ type Task struct {
 	// The receiver fills these in from the task's Service. PublishedPorts are the container's side of TCP ports.
 	PortChecks      []PortCheck    `json:"-"`
 	Requests        []RouteRequest `json:"-"`
+	WarmUp          []RouteRequest `json:"-"`
 	PublishedPorts  []uint16       `json:"-"`
 	RouteGeneration uint64         `json:"-"`
 }

@@ -93,24 +93,40 @@ func requestFor(r ingress.Route) RouteRequest {
 	}
 }
 
-// Expectation names the routes on which the new tasks of an update must respond before they are ready.
+// Expectation names the routes on which starting tasks must respond before they are ready.
 type Expectation struct {
-	Revision uint64   `json:"revision"` // the first one of the new version
+	// Matches are for the new tasks of an update, from Revision on; 0: there is none.
+	Revision uint64   `json:"revision,omitempty"`
 	Matches  []string `json:"matches,omitempty"`
+	// WarmUp are the routes on which a 503 delays any task for a limited time.
+	WarmUp []string `json:"warmUp,omitempty"`
 }
 
 // ExpectedRequests returns the requests that a starting task of a revision must serve. nil means that it keeps
 // those that it has, so that a rollback or another update does not make a rejected task ready.
 func (s Service) ExpectedRequests(revision uint64) []RouteRequest {
-	if s.Expected == nil || revision < s.Expected.Revision {
+	isOfUpdate := s.Expected != nil && s.Expected.Revision != 0 && revision >= s.Expected.Revision
+	if !isOfUpdate {
 		return nil
 	}
+	return s.requestsFor(s.Expected.Matches)
+}
+
+// WarmUpRequests returns the requests to which a starting task may respond with 503 to say that it is not ready.
+func (s Service) WarmUpRequests() []RouteRequest {
+	if s.Expected == nil {
+		return nil
+	}
+	return s.requestsFor(s.Expected.WarmUp)
+}
+
+func (s Service) requestsFor(matches []string) []RouteRequest {
 	requests := []RouteRequest{}
-	if len(s.Expected.Matches) == 0 {
+	if len(matches) == 0 {
 		return requests
 	}
 	for _, r := range RouteRequests(s.Routes) {
-		if slices.Contains(s.Expected.Matches, r.Match) {
+		if slices.Contains(matches, r.Match) {
 			requests = append(requests, r)
 		}
 	}

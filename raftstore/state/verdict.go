@@ -127,14 +127,23 @@ func (s *Service) ComparesResponses() bool {
 
 // Expectation returns what the starting tasks of s must serve by a verdict, which may be nil.
 func (s *Service) Expectation(r *Verdict) *assignment.Expectation {
+	expected := &assignment.Expectation{}
 	isOfVersion := s.Trial != nil && r != nil && r.Result.Revision == s.Trial.Revision // a retry keeps the baseline
-	if !isOfVersion || s.Trial.Previous == 0 {
-		return nil
+	if isOfVersion && s.Trial.Previous != 0 {
+		expected.Revision = s.Trial.Revision
 	}
-	expected := &assignment.Expectation{Revision: s.Trial.Revision}
-	hasPassed := r.Result.Is(api.VerdictPassed) || r.Result.Is(api.VerdictRegressed)
+	hasPassed := isOfVersion && (r.Result.Is(api.VerdictPassed) || r.Result.Is(api.VerdictRegressed))
 	ignoresFailures := s.Spec.UpdateConfig != nil && s.Spec.UpdateConfig.FailureAction == swarm.UpdateFailureActionContinue
-	if s.ComparesResponses() && !hasPassed && !ignoresFailures {
+	switch {
+	case s.Trial == nil && r == nil:
+		return nil
+	case s.Trial == nil, hasPassed:
+		expected.WarmUp = r.Working
+	case s.Trial.Previous == 0:
+		for _, request := range assignment.RouteRequests(s.ActiveRoutes) {
+			expected.WarmUp = append(expected.WarmUp, request.Match)
+		}
+	case isOfVersion && s.ComparesResponses() && !ignoresFailures:
 		expected.Matches = r.Baseline.Routes
 	}
 	return expected

@@ -155,6 +155,9 @@ func (e *Executor) startPortCheck(ctx context.Context, m *member, ports []assign
 		Dial:      func(ctx context.Context, to netip.AddrPort) error { return e.cfg.DialMesh(ctx, assigned, to) },
 		Listeners: func() []netip.AddrPort { return listenersOf(pid) },
 	}
+	if !started && !m.owner.isRestartedLocally() {
+		check.WarmUp = assigned.WarmUp
+	}
 	status := new(atomic.Pointer[portcheck.Status])
 	status.Store(new(check.Waiting()))
 	ctx, cancel := context.WithCancel(ctx)

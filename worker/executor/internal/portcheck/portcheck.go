@@ -62,7 +62,9 @@ type Check struct {
 	NewVolumes []string
 	// Requests must work once the ports are open.
 	Requests []assignment.RouteRequest
-	Send     func(context.Context, netip.Addr, assignment.RouteRequest) assignment.Response
+	// WarmUp are requests whose 503 delays the task for a limited time.
+	WarmUp []assignment.RouteRequest
+	Send   func(context.Context, netip.Addr, assignment.RouteRequest) assignment.Response
 	// Dial connects as a proxy does, and closes the connection.
 	Dial func(context.Context, netip.AddrPort) error
 	// Listeners returns the listening TCP sockets of the task. They only explain a failure.
