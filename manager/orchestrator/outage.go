@@ -9,7 +9,6 @@ import (
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
 	"shoal/manager/orchestrator/disruption"
-	"shoal/manager/orchestrator/update"
 	"shoal/raftstore/state"
 )
 
@@ -50,10 +49,6 @@ func (p *planner) settleStranded(s *slot, t *state.Task) {
 	hasOther := false
 	for _, o := range s.tasks {
 		if o.ID == t.ID || !wanted(o) {
-			continue
-		}
-		if isRejected := update.Paused(p.svc) && o.Status.Response != 0; isRejected && p.dirty(t) {
-			p.desire(s, o, taskstate.Shutdown) // it cannot stand in for the old version
 			continue
 		}
 		if !p.isReserve(o, t) || p.takesOver(o, t) {

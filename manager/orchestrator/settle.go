@@ -26,6 +26,7 @@ const stopWait = time.Minute
 func (p *planner) settle(s *slot) {
 	p.settleMoves(s)
 	p.settleReturn(s)
+	p.stopRejected(s)
 	keep := p.keep(s)
 	tasks := slices.Clone(s.tasks)
 	for _, last := range []bool{false, true} {
@@ -34,6 +35,17 @@ func (p *planner) settle(s *slot) {
 				p.settleTask(s, t, keep)
 			}
 		}
+	}
+}
+
+// stopRejected stops the task whose responses have paused an update, once the old task beside it needs a
+// replacement. It would count as that replacement, and serve nobody.
+func (p *planner) stopRejected(s *slot) {
+	needsReplacement := func(t *state.Task) bool {
+		return wanted(t) && p.dirty(t) && (t.Status.State.Terminal() || p.lost(s, t))
+	}
+	if update.Paused(p.svc) && slices.ContainsFunc(s.tasks, needsReplacement) {
+		p.desireAll(s, taskstate.Shutdown, func(t *state.Task) bool { return t.Status.Response != 0 && !p.dirty(t) })
 	}
 }
 
