@@ -39,6 +39,15 @@ func (s suspicion) following(previous suspicion, now time.Time) suspicion {
 	return s
 }
 
+// suspended keeps s without counting the time since it was last seen.
+func (s suspicion) suspended(now time.Time) suspicion {
+	if s.reason != "" {
+		s.since = s.since.Add(now.Sub(s.seenAt))
+		s.seenAt = now
+	}
+	return s
+}
+
 // evidence is what an observer has found. It is immutable.
 type evidence struct {
 	baseline state.Baseline
@@ -159,6 +168,11 @@ func (o *observer) ask(ctx context.Context, t *state.Task, requests []assignment
 // observe takes one round during the monitor period of the newest task, and for as long as a suspicion lasts.
 func (o *observer) observe(ctx context.Context, v *state.View, s *state.Service, e *evidence) {
 	task := newestReady(v, s, true)
+	if isBeingReplaced := task == nil && query.ServiceStatus(v, s).DesiredTasks > 0; isBeingReplaced { // as in a drain
+		e.traffic = e.traffic.suspended(time.Now())
+		e.path = e.path.suspended(time.Now())
+		return
+	}
 	isFirstRound := o.latest.Load() == nil // of a new leader
 	isSuspect := e.traffic.reason != "" || e.path.reason != ""
 	isDue := task != nil && (isFirstRound || isSuspect || time.Now().Before(monitoredUntil(s, task)))

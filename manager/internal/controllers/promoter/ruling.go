@@ -117,8 +117,10 @@ func (c *ruling) describeFailure(s suspicion) string {
 		return s.message
 	}
 	advice := "set the route option port_check to off, or to a longer time"
-	if isTranslated := slices.ContainsFunc(c.service.ActiveRoutes, func(r ingress.Route) bool { return r.Optional }); isTranslated {
-		advice = "add a readiness probe, because routes from manifests and Traefik's labels have no option port_check"
+	isTranslated := slices.ContainsFunc(c.service.ActiveRoutes, func(r ingress.Route) bool { return r.Optional })
+	if isTranslated {
+		advice = fmt.Sprintf(`deploy it with --atomic=false, and then run "shoal service resume %s", `+
+			"because routes from manifests and Traefik's labels have no option port_check", c.service.Spec.Name)
 	}
 	return "the new version responds worse than the old one: " + s.message + "; if that is intended, " + advice
 }
