@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"time"
 
 	"shoal/internal/taskstate"
@@ -12,6 +13,9 @@ import (
 // stallTime is how long pulling an image and starting a task may take, beyond the times that a service declares.
 const stallTime = 10 * time.Minute
 
+// jobTime is how long a job without a deadline, such as a migration, may run.
+const jobTime = time.Hour
+
 // Stall returns when a change of services last made progress, and how long their next step may take.
 // Counting from the start instead would fail a long update of many replicas.
 func Stall(v *state.View, startedAt time.Time, services ...*state.Service) (since time.Time, limit time.Duration) {
@@ -20,6 +24,11 @@ func Stall(v *state.View, startedAt time.Time, services ...*state.Service) (sinc
 		limit = max(limit, stepTime(v, s))
 		since = controller.Later(since, Deref(Deref(s.UpdateStatus).CompletedAt))
 		since = controller.Later(since, Deref(s.Rollout).Since)
+		if IsJob(s.Spec.Mode) && !v.JobPolicy(s).Scheduled() {
+			finishedAt, runLimit := jobProgress(v, s)
+			since = controller.Later(since, finishedAt)
+			limit = max(limit, runLimit)
+		}
 		if !update.Active(s) {
 			continue
 		}
@@ -30,6 +39,19 @@ func Stall(v *state.View, startedAt time.Time, services ...*state.Service) (sinc
 		}
 	}
 	return since, limit + stallTime
+}
+
+// jobProgress returns when a task of a job last completed, and how long the one that runs may take, if any.
+func jobProgress(v *state.View, s *state.Service) (finishedAt time.Time, limit time.Duration) {
+	for t := range v.TasksOfService(s.ID) {
+		if t.Status.State == taskstate.Complete {
+			finishedAt = controller.Later(finishedAt, t.ChangedAt())
+		}
+		if t.Status.State == taskstate.Running && t.Desired == taskstate.Complete {
+			limit = cmp.Or(Deref(v.JobPolicy(s)).Deadline, jobTime)
+		}
+	}
+	return finishedAt, limit
 }
 
 // stepTime adds up what a service allows for the replacement of one task.

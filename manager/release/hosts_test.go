@@ -40,6 +40,7 @@ type hosts struct {
 	served     map[servedKey]usage.Counts
 	site       *site // optional
 	copiesHang bool
+	stopsHang  bool
 }
 
 func (h *hosts) locked(f func()) {
@@ -103,7 +104,7 @@ func (h *hosts) nextState(v *state.View, t *state.Task) taskstate.State {
 	switch {
 	case now < taskstate.Assigned || now.Terminal():
 		return now
-	case t.Desired > taskstate.Complete && !h.stopping[t.ID]:
+	case t.Desired > taskstate.Complete && (!h.stopping[t.ID] || h.stopsHang):
 		h.stopping[t.ID] = true
 		return now
 	case t.Desired > taskstate.Complete:

@@ -141,6 +141,52 @@ func TestAStalledWaitIsAProblemUntilItsFix(t *testing.T) {
 	}
 }
 
+// The printed commands only show the cause, which is on a node.
+func TestAWaitForANodeIsAProblemUntilItsRepair(t *testing.T) {
+	for summary, setStalled := range map[string]func(*cluster, bool){
+		"service shop_worker has been stopping": func(c *cluster, isStalled bool) {
+			c.locked(func() { c.stopsHang = isStalled })
+			c.post(shopStack+"/stop", nil)
+		},
+		"the rollback of service shop_worker has made no progress": func(c *cluster, isStalled bool) {
+			if !isStalled {
+				c.editNode("h2", func(n *state.Node) { n.Spec.Availability = swarm.NodeAvailabilityActive })
+				return
+			}
+			c.drain("h2")
+			c.post("/shoal/v1/services/shop_worker/rollback", nil)
+		},
+	} {
+		t.Run(summary, func(t *testing.T) {
+			runWithMesh(t, func(c *cluster) {
+				c.changeStack("", c.withWorker("web:1", "worker:1", "h2"))
+				c.changeStack("", c.withWorker("web:1", "worker:2", "h1"))
+				c.runFix("shoal service rm shop_web")
+				setStalled(c, true)
+				c.passDay()
+				c.contains(c.problem(notify.WaitOverdue).Summary, summary)
+				setStalled(c, false)
+				c.wait(time.Minute)
+				c.equal("after the repair", c.problem(notify.WaitOverdue).Summary, "")
+			})
+		})
+	}
+}
+
+func TestADeployGivesAMigrationAnHour(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		migration := service("migrate", "endless")
+		migration.Mode.ReplicatedJob = &swarm.ReplicatedJob{}
+		d := c.webStack("web:1")
+		d.Spec.Services = append(d.Spec.Services, migration)
+		c.post(shopStack, d)
+		c.wait(time.Hour)
+		c.equal("after an hour", c.problem(notify.WaitOverdue).Summary, "")
+		c.wait(15 * time.Minute)
+		c.contains(c.problem(notify.WaitOverdue).Cause, "shop_migrate")
+	})
+}
+
 // withWorker returns a stack with a web server, and a worker that is tied to a node.
 func (c *cluster) withWorker(web, worker, node string) stackspec.Deploy {
 	d := c.webStack(web)

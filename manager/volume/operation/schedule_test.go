@@ -161,6 +161,21 @@ func TestBackupProblemsStartAndEnd(t *testing.T) {
 	})
 }
 
+// A manual backup is the fix that the problem of overdue retention prints.
+func TestAManualBackupEndsTheWaitOfRetention(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.disturb("restore", 0, errdefs.ErrDataLoss)
+		w.addVolume("db", hourlyBackups)
+		elapse(24*time.Hour + 10*time.Minute)
+		w.setHook(nil)
+		elapse(10 * time.Minute)
+		w.wantProblems("volume db damaged")
+		w.run(backUp("db", volumespec.Repository{Name: "offsite"}))
+		elapse(5 * time.Minute)
+		w.wantProblems()
+	})
+}
+
 func TestStaleLockDelaysOnlyRetention(t *testing.T) {
 	withRepository(t, func(w *world) {
 		w.disturb("forget", 10*time.Second, errdefs.ErrUnavailable)

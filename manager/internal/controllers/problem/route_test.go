@@ -241,3 +241,14 @@ func TestARollbackIsSuggestedOnlyAfterARecentUpdate(t *testing.T) {
 		})
 	}
 }
+
+func TestARouteNoLongerFailsWithAFifthOfErrors(t *testing.T) {
+	inCluster(t, state.Level, func(c *cluster) {
+		requesting(10, 6)(c)
+		c.pass(5 * time.Minute)
+		requesting(10, 2)(c)
+		c.pass(15 * time.Minute)
+		c.wantStatuses(notify.RouteFailing, notify.Firing, notify.Resolved)
+		c.wantStatuses(notify.RouteDegraded, notify.Firing)
+	})
+}

@@ -238,12 +238,13 @@ func retentionWaits(f facts) (waits []wait) {
 		w := wait{limit: personLimit}
 		subject := "repository " + s.Policy.To
 		w.object = api.ProblemObject{Type: api.ObjectRepository, Name: s.Policy.To}
-		w.fix = "shoal volume repository verify " + s.Policy.To
+		w.fix = "shoal backup --repo " + s.Policy.To
 		if s.Volume != nil {
 			subject = "volume " + s.Name
 			w.condition = ofVolume(f.view, s.Volume, "")
-			w.fix = "shoal volume verify " + w.object.Name
+			w.fix = "shoal volume backup " + w.object.Name + " --repo " + s.Policy.To
 		}
+		w.fix += " # it is verified within minutes; if that fails too, use another repository"
 		w.key = "retention/" + subject
 		w.startedAt = startOf(f.view, "damaged/"+subject, time.Time{})
 		w.summary = "no old backup of " + subject + " has been removed"
