@@ -25,6 +25,8 @@ type ServiceSpec struct {
 	// RegistryAuth is an X-Registry-Auth value; "" keeps the stored one. It is
 	// secret and never part of a response. Outside a stack, send the header instead.
 	RegistryAuth string `json:",omitempty"`
+	// DefaultFailureAction is set by a manager that fills in UpdateConfig.FailureAction.
+	DefaultFailureAction bool `json:"-"`
 }
 
 // Settings control how the managers treat a service. They are not part of a

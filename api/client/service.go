@@ -90,12 +90,15 @@ type UpdateServiceOptions struct {
 	RegistryAuthFrom string
 	// Rollback is "previous" to restore the previous spec instead.
 	Rollback string
+	// SetsFailureAction marks UpdateConfig.FailureAction as the user's choice, even if it equals the stored default.
+	SetsFailureAction bool
 }
 
 // UpdateService replaces the spec of a service that is still at the given version.
 // Extensions that are nil in spec keep their values.
 func (c *Client) UpdateService(ctx context.Context, ref string, version swarm.Version, spec api.ServiceSpec, o UpdateServiceOptions) (swarm.ServiceUpdateResponse, error) {
 	query := params{"version": version.String(), "registryAuthFrom": o.RegistryAuthFrom, "rollback": o.Rollback}
+	query["sets-failure-action"] = optional(o.SetsFailureAction)
 	var updated swarm.ServiceUpdateResponse
 	err := c.sendSpec(ctx, "/services/"+url.PathEscape(ref)+"/update"+query.encode(), spec, &updated)
 	return updated, err

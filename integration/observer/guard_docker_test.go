@@ -47,10 +47,11 @@ type guardCase struct {
 
 // Package release has the whole table in virtual time. These cases need the nodes' and the proxies' part of it.
 var guardCases = map[string]guardCase{
-	"errors":    {from: "good", to: "errors", updatesService: true, failure: "GET errors.test/ gets the status 500"},
+	"errors":    {from: "good", to: "errors", deploy: "update_config: {delay: 1s}", updatesService: true, failure: "GET errors.test/ gets the status 500"},
 	"hang":      {from: "good", to: "hang", options: ",port_check=10s", failure: "GET hang.test/ gets no response"},
 	"bluegreen": {from: "good", to: "checkout", deploy: "update_config: {x-blue-green: {}}", hasClients: true, failure: "requests failed"},
 	"warmup":    {from: "initialize", to: "warm-up", mounts: `, "data:/data"`},
+	"coldstart": {from: "warm-up", to: "errors", failure: "gets the status 500"},
 	"repair":    {from: "errors", to: "lose-child", problem: notify.OutOfMemory},
 }
 

@@ -21,14 +21,13 @@ const (
 func (p *Proposal) rolloutEffect(v *state.View, old *state.Service) rolloutEffect {
 	strategy, current := v.UpdateStrategy(&p.Service), &state.Revision{Spec: old.Spec, Run: v.RunOf(old)}
 	stopped := p.Replicas() == 0 || old.Replicas() == 0 && !old.WakesOnConnection()
-	active, restarted := activeRevision(v, old), p.Spec
-	restarted.TaskTemplate.ForceUpdate = active.Spec.TaskTemplate.ForceUpdate
+	proposed := &state.Revision{Spec: p.Spec, Run: p.Run}
 	switch {
 	case current.DifferenceTo(&p.Spec, p.Run) == state.DiffersNot:
 		return keepsTasks
 	case (old.Rollout.Pending() || retainedServe(v, old)) && v.PreviousRevision(old).SameVersion(&p.Spec, p.Run):
 		return returnsToOld
-	case strategy.IsZero() || p.Rolling || stopped || active.DifferenceTo(&restarted, p.Run) != state.Differs:
+	case strategy.IsZero() || p.Rolling || stopped || sameExceptRestarts(activeRevision(v, old), proposed):
 		return rollsTasks
 	case singleVersion(v, &p.Spec, p.Run) != "": // a label from an earlier release, or a claim that has changed
 		return rollsTasks

@@ -13,9 +13,9 @@ import (
 	"shoal/raftstore/state"
 )
 
-// LostProtections looks up a request for each route that the rollback of s removes or restores, as a proxy
+// lostProtections looks up a request for each route that the rollback of s removes or restores, as a proxy
 // would before and after it, and reports where more clients get through.
-func LostProtections(before, after *state.View, s *state.Service) (warnings []string) {
+func lostProtections(before, after *state.View, s *state.Service) (losses []state.LostProtection) {
 	old := query.Deref(before.Service(s.ID))
 	removed := withoutRoutes(old.ActiveRoutes, s.ActiveRoutes)
 	restored := withoutRoutes(s.ActiveRoutes, old.ActiveRoutes)
@@ -29,12 +29,37 @@ func LostProtections(before, after *state.View, s *state.Service) (warnings []st
 			continue
 		}
 		if lost := describeLosses(from.route, to.route); len(lost) > 0 {
-			warnings = append(warnings, fmt.Sprintf("service %s: the rollback %s of route %s: if that is not intended, protect the route again",
-				to.service.Spec.Name, strings.Join(lost, " and "), changed.Match()))
+			message := fmt.Sprintf("service %s: the rollback %s of route %s: if that is not intended, protect the route again",
+				to.service.Spec.Name, strings.Join(lost, " and "), changed.Match())
+			losses = append(losses, state.LostProtection{Changed: changed.Match(), Open: to.route.Match(), Message: message})
 		}
 	}
-	slices.Sort(warnings)
-	return slices.Compact(warnings)
+	return distinctLosses(losses)
+}
+
+// RecordLostProtections adds what an automatic rollback removes to s, a copy of its result.
+func RecordLostProtections(before, after *state.View, s *state.Service) {
+	if after.HasLevel(state.LevelVerdicts) {
+		s.LostProtections = distinctLosses(slices.Concat(s.LostProtections, lostProtections(before, after, s)))
+	}
+}
+
+func distinctLosses(losses []state.LostProtection) []state.LostProtection {
+	slices.SortFunc(losses, func(a, b state.LostProtection) int { return strings.Compare(a.Message, b.Message) })
+	return slices.CompactFunc(losses, func(a, b state.LostProtection) bool { return a.Message == b.Message })
+}
+
+// remainingLosses returns those of old whose routes s, its next version, neither restricts nor removes.
+func remainingLosses(old, s *state.Service) (remaining []state.LostProtection) {
+	for _, loss := range old.LostProtections {
+		isOpen := func(r ingress.Route) bool { return r.Match() == loss.Open }
+		protects := func(r ingress.Route) bool { return r.Restricts() && (isOpen(r) || r.Match() == loss.Changed) }
+		isRemoved := slices.ContainsFunc(old.ActiveRoutes, isOpen) && !slices.ContainsFunc(s.ActiveRoutes, isOpen)
+		if !isRemoved && !slices.ContainsFunc(withoutRoutes(s.ActiveRoutes, old.ActiveRoutes), protects) {
+			remaining = append(remaining, loss)
+		}
+	}
+	return remaining
 }
 
 // describeLosses says how a route admits more clients than the one that it replaces.

@@ -93,7 +93,7 @@ func (p *Proposal) revise(v *state.View, old *state.Service) []state.Change {
 	same = same && !p.revisesRoutes(v, old)
 	hasOtherRoutes := !state.SameJSON(s.ActiveRoutes, old.ActiveRoutes)
 	if hasOtherRoutes && !p.Automatic {
-		s.LostProtections = nil
+		s.LostProtections = remainingLosses(old, s)
 	}
 	if same && (!state.SameJSON(s.Settings(), old.Settings()) || hasOtherRoutes) {
 		kept := *s // settings alone are no update: what is under way, or can be rolled back, stays so
@@ -118,14 +118,7 @@ func (p *Proposal) revise(v *state.View, old *state.Service) []state.Change {
 	}
 	revision = append(revision, recordRoutes(v, old, s, run)...)
 	p.updateRollout(v, old, s)
-	s.Trial = p.nextTrial(v, old, s)
-	if last := v.VerdictOf(old); last.Is(api.VerdictFailed) && last.Reason.OfResponses() && s.Trial != nil && !s.Rollout.TwoSets() {
-		s.PreviousSpec = old.PreviousSpec // no rollback is to restore the rejected version
-		s.PreviousRevision = old.PreviousRevision
-	}
-	if isNewVersion := s.Trial != nil && s.Trial != old.Trial; isNewVersion {
-		s.LostProtections = nil
-	}
+	p.updateTrial(v, old, s)
 	return append([]state.Change{state.Put(s)}, revision...)
 }
 

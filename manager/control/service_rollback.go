@@ -21,6 +21,9 @@ type Rollbacks struct{}
 // cannot refuse that, because the failed version would stay: its errors become warnings in the status.
 // Only a change of CSI roles can be refused, which pauses the update.
 func (Rollbacks) UndoUpdate(v *state.View, s state.Service) []state.Change {
+	if s.Routed() { // others return to the previous spec, as in Swarm
+		aimAtLastGood(v, &s)
+	}
 	return undoUpdate(v, v, s)
 }
 
@@ -43,9 +46,7 @@ func undoUpdate(base, v *state.View, s state.Service) []state.Change {
 	status := *s.UpdateStatus
 	status.Message = update.WithWarnings(status.Message, append(warnings, RollbackWarnings(base, v, &s)...))
 	s.UpdateStatus = &status
-	if v.HasLevel(state.LevelVerdicts) {
-		s.LostProtections = LostProtections(base, v, &s)
-	}
+	RecordLostProtections(base, v, &s)
 	history := recordRoutes(v, failed, &s, revision.Run)
 	changes := append([]state.Change{state.Put(&s), state.Put(revision)}, history...)
 	if err := a.checkDriver(changes); errdefs.IsConflict(err) {
@@ -102,5 +103,8 @@ func RollbackWarnings(before, v *state.View, s *state.Service) (warnings []strin
 	for _, reason := range inactiveRoutes(v, s, wanted) {
 		warnings = append(warnings, "service "+s.Spec.Name+": "+reason)
 	}
-	return append(warnings, LostProtections(before, v, s)...)
+	for _, loss := range lostProtections(before, v, s) {
+		warnings = append(warnings, loss.Message)
+	}
+	return warnings
 }

@@ -20,7 +20,25 @@ func (p *Proposal) firstTrial(v *state.View) *state.UpdateTrial {
 	return &state.UpdateTrial{Revision: 1, StartedAt: p.Now.Round(0).UTC()}
 }
 
-// nextTrial returns the trial of s, the revised proposal.
+// updateTrial continues, ends or starts the trial of s, the revised proposal.
+func (p *Proposal) updateTrial(v *state.View, old, s *state.Service) {
+	s.Trial = p.nextTrial(v, old, s)
+	if s.Trial == nil || s.Rollout.TwoSets() {
+		return
+	}
+	last := v.VerdictOf(old)
+	if last.Is(api.VerdictFailed) && last.Reason.OfResponses() {
+		s.PreviousSpec = old.PreviousSpec // no rollback is to restore the rejected version
+		s.PreviousRevision = old.PreviousRevision
+	}
+	// Scaling must not end the update, whose failure action would no longer apply.
+	isStillJudged := s.Trial == old.Trial && s.ComparesResponses() && last.Is(api.VerdictPending)
+	if isStillJudged && s.UpdateStatus == nil && update.Active(old) {
+		s.UpdateStatus = old.UpdateStatus
+		s.UpdateResumed = old.UpdateResumed
+	}
+}
+
 func (p *Proposal) nextTrial(v *state.View, old, s *state.Service) *state.UpdateTrial {
 	if !v.HasLevel(state.LevelVerdicts) || query.IsJob(s.Spec.Mode) {
 		return nil
@@ -104,15 +122,25 @@ func PlanUpdateFailure(v *state.View, s *state.Service, reason api.VerdictReason
 	next := *s
 	next.UpdateFailedTask = ""
 	next.UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStatePaused, StartedAt: &s.Trial.StartedAt, Message: message}
-	previous := v.Revision(s.ID, s.Trial.Previous)
-	if previous != nil && previous.Number != s.PreviousRevision { // scaling or a failed update has made a revision since
-		next.PreviousSpec = new(previous.Spec)
-		next.PreviousSpec.Mode = s.Spec.Mode
-		next.PreviousRevision = previous.Number
-	}
-	if previous == nil || update.FailureAction(v, s, reason) != swarm.UpdateFailureActionRollback {
+	if !aimAtLastGood(v, &next) || update.FailureAction(v, s, reason) != swarm.UpdateFailureActionRollback {
 		return append(changes, state.Put(&next))
 	}
 	next.UpdateStatus.State = swarm.UpdateStateRollbackStarted
 	return append(changes, undoUpdate(v, v, next)...)
+}
+
+// aimAtLastGood makes the version that a failed one was compared with the target of the rollback of s, a copy.
+// Scaling or another failed update may have made revisions since. It returns false if there is no such version.
+func aimAtLastGood(v *state.View, s *state.Service) bool {
+	verdict := v.VerdictOf(s)
+	if !verdict.Is(api.VerdictPending) && !verdict.Is(api.VerdictFailed) {
+		return false
+	}
+	good := v.Revision(s.ID, verdict.Previous)
+	if good != nil && good.Number != s.PreviousRevision {
+		s.PreviousSpec = new(good.Spec)
+		s.PreviousSpec.Mode = s.Spec.Mode
+		s.PreviousRevision = good.Number
+	}
+	return good != nil
 }

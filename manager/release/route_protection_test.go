@@ -99,10 +99,21 @@ func TestAProtectionThatARollbackRemovesIsAProblem(t *testing.T) {
 			runWithMesh(t, func(c *cluster) {
 				c.changeStack("", c.webStack("web:1"))
 				fail(c)
-				c.editWeb(func(s *api.ServiceSpec) { s.Mode.Replicated.Replicas = new(uint64(2)) })
+				c.editWeb(scaleToTwo)
+				c.updateImage("web:2")
+				c.updateImage("unlistening")
+				c.editWeb(func(s *api.ServiceSpec) {
+					s.Routes = append(s.Routes, ingress.Route{Host: "b.test", Port: 80, TLS: ingress.TLSOff})
+				})
 				c.contains(c.problem(notify.RouteUnprotected).Cause, "removes the allow list of route a.test")
 				c.post(shopStack, c.webStack("web:1"))
 				c.equal("after a deploy", c.problem(notify.RouteUnprotected).Cause, "")
+
+				c.wait(time.Minute)
+				fail(c)
+				c.contains(c.problem(notify.RouteUnprotected).Cause, "removes the allow list")
+				c.editWeb(func(s *api.ServiceSpec) { s.Routes[0].Allow = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/25")} })
+				c.equal("with an allow list", c.problem(notify.RouteUnprotected).Cause, "")
 			})
 		})
 	}

@@ -314,7 +314,8 @@ func TestAVerdictOutlastsChangesDuringTheUpdate(t *testing.T) {
 			c.wait(15 * time.Second)
 			c.locked(func() { c.site.isSilent = false })
 		},
-		"scaling": func(c *cluster) { c.editWeb(func(s *api.ServiceSpec) { s.Mode.Replicated.Replicas = new(uint64(2)) }) },
+		"drain":   func(c *cluster) { c.drain(query.LastTask(c.store.View(), c.web().ID, c.verdict().StartedAt).NodeID) },
+		"scaling": func(c *cluster) { c.editWeb(scaleToTwo) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			runWithSite(t, func(c *cluster) {
@@ -340,6 +341,21 @@ func TestErrorsWhileTheDatabaseRestartsAreExcused(t *testing.T) {
 			c.changeStack("", d)
 			c.stackIs(stackspec.Deployed, "")
 		}
+	})
+}
+
+func TestWarmUpIsAwaitedOnRoutesThatHaveWorked(t *testing.T) {
+	runWithSite(t, func(c *cluster) {
+		awaited := func() string { return fmt.Sprint(c.web().Expectation(c.store.View().Verdict(c.web().ID)).WarmUp) }
+		c.post(shopStack, c.webStack("web:1", policy(swarm.UpdateConfig{Monitor: time.Minute})))
+		c.equal("in the first deploy", awaited(), "[a.test]")
+		c.wait(2 * time.Minute)
+		c.equal("after it", awaited(), "[a.test]")
+		c.setProgram("web:2", always(http.StatusServiceUnavailable))
+		c.changeStack("", c.webStack("web:2"))
+		c.equal("after a rollback", awaited(), "[a.test]")
+		c.changeStack("", c.webStack("web:2", policy(swarm.UpdateConfig{FailureAction: swarm.UpdateFailureActionContinue})))
+		c.equal("of a version that always responds with 503", awaited(), "[]")
 	})
 }
 
@@ -402,7 +418,7 @@ func TestARejectedTaskNeverGetsVisitors(t *testing.T) {
 	for _, order := range []string{swarm.UpdateOrderStartFirst, swarm.UpdateOrderStopFirst} {
 		runWithSite(t, func(c *cluster) {
 			c.setRate("/", 5)
-			c.changeStack("", c.webStack("web:1", policy(swarm.UpdateConfig{Order: order, Parallelism: 1})))
+			c.changeStack("", c.webStack("web:1", pausing(order)))
 			for _, image := range []string{"web:2", "web:2", "web:3"} {
 				c.setProgram(image, always(http.StatusInternalServerError))
 				c.updateImage(image)
@@ -415,19 +431,34 @@ func TestARejectedTaskNeverGetsVisitors(t *testing.T) {
 	}
 }
 
+func pausing(order string) func(*api.ServiceSpec) {
+	return policy(swarm.UpdateConfig{Order: order, Parallelism: 1, FailureAction: swarm.UpdateFailureActionPause})
+}
+
 func TestTheOldVersionIsReplacedDuringAPausedUpdate(t *testing.T) {
-	runWithSite(t, func(c *cluster) {
-		c.setProgram("web:2", always(http.StatusInternalServerError))
-		c.changeStack("", c.webStack("web:1", policy(swarm.UpdateConfig{Order: swarm.UpdateOrderStartFirst, Parallelism: 1})))
-		node := slices.Collect(c.store.View().TasksOfService(c.web().ID))[0].NodeID
-		c.updateImage("web:2")
-		c.starts()
-		c.editNode(node, statetest.Down)
-		c.wait(time.Minute)
-		c.equal("started", c.starts(), "web=web:1")
-		c.post("/shoal/v1/services/shop_web/resume", nil)
-		c.equal("started after the resumption", c.starts(), "web=web:2")
-	})
+	for name, lose := range map[string]func(*cluster, state.Task){
+		"node down": func(c *cluster, old state.Task) { c.editNode(old.NodeID, statetest.Down) },
+		"drain":     func(c *cluster, old state.Task) { c.drain(old.NodeID) },
+		"crash": func(c *cluster, old state.Task) {
+			old.Status.State = taskstate.Failed
+			c.store.Put(&old)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runWithSite(t, func(c *cluster) {
+				c.setProgram("web:2", always(http.StatusInternalServerError))
+				c.changeStack("", c.webStack("web:1", pausing(swarm.UpdateOrderStartFirst)))
+				old := slices.Collect(c.store.View().TasksOfService(c.web().ID))[0]
+				c.updateImage("web:2")
+				c.starts()
+				lose(c, *old)
+				c.wait(time.Minute)
+				c.equal("started", c.starts(), "web=web:1")
+				c.post("/shoal/v1/services/shop_web/resume", nil)
+				c.equal("started after the resumption", c.starts(), "web=web:2")
+			})
+		})
+	}
 }
 
 func TestAHealthCheckThatFailsAfterItsEarlySuccess(t *testing.T) {

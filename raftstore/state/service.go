@@ -82,10 +82,19 @@ type Service struct {
 	Stopped bool `json:",omitempty" level:"4"`
 	// Trial is nil after a rollback, and until the first update of a service without routes.
 	Trial *UpdateTrial `json:",omitempty" level:"5"`
-	// LostProtections describes the logins and allow lists that an automatic rollback has removed, until the next deploy.
-	LostProtections []string `json:",omitempty" level:"5"`
+	// DefaultFailureAction means that no user has chosen the pause in Spec.UpdateConfig.
+	DefaultFailureAction bool `json:",omitempty" level:"5"`
+	// LostProtections are the logins and allow lists that automatic rollbacks have removed.
+	LostProtections []LostProtection `json:",omitempty" level:"5"`
 	// Supersedes is the ID of a service that left the stack's files when this one took over its volume.
 	Supersedes string `json:",omitempty" level:"5"`
+}
+
+// LostProtection says that a rollback has let more clients through. It names routes by their Match.
+type LostProtection struct {
+	// The requests for Changed now take the route Open.
+	Changed, Open string
+	Message       string
 }
 
 // OneOff names the replica whose volumes a one-off task uses.

@@ -112,7 +112,7 @@ func updateService(ctx context.Context, s *command.Shell, apiClient *client.Clie
 	if err != nil {
 		return nil, err
 	}
-	var o client.UpdateServiceOptions
+	o := client.UpdateServiceOptions{SetsFailureAction: u.Changed("update-failure-action")}
 	var warning string
 	if u.rollback {
 		o.Rollback = "previous"

@@ -174,8 +174,7 @@ func survey(slots []Slot, c swarm.UpdateConfig, retries uint64, once bool, resum
 		p.made++
 		made := withoutRetried(s.Made, retries)
 		if t := firstFailure(made, c.Monitor, once); t != nil && !since(t).Before(resumed) {
-			p.failures++
-			p.failed = t
+			p.recordFailed(t)
 		}
 		through, ok := whenThrough(made)
 		if !ok {
@@ -188,6 +187,14 @@ func survey(slots []Slot, c swarm.UpdateConfig, retries uint64, once bool, resum
 		p.recordUpdated(through, now)
 	}
 	return p
+}
+
+// recordFailed prefers a missed port check, which rolls the update back where a crash would pause it.
+func (p *progress) recordFailed(t *state.Task) {
+	p.failures++
+	if p.failed == nil || !p.failed.MissedPortCheck() {
+		p.failed = t
+	}
 }
 
 // describeFailed adds the cause for a task that is still running, whose status loses it once the task is stopped.

@@ -29,7 +29,7 @@ func AwaitsBaseline(v *state.View, s *state.Service, now time.Time) time.Time {
 // without a task, so a version that does not serve them is rolled back. A stack's deploy decides that for itself.
 func FailureAction(v *state.View, s *state.Service, reason api.VerdictReason) string {
 	action := Config(s).FailureAction
-	hasNoPolicy := s.Spec.UpdateConfig == nil
+	hasNoPolicy := s.Spec.UpdateConfig == nil || s.DefaultFailureAction
 	prefersRollback := reason == api.VerdictPortClosed || (reason.OfResponses() && hasNoPolicy)
 	if action != swarm.UpdateFailureActionPause || !prefersRollback || rollingBack(s) {
 		return action

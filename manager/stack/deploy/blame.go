@@ -74,22 +74,26 @@ func (p *StackPlan) closeVerdicts() {
 	}
 }
 
-// markHazards records in the services what stays a problem until another deploy, and clears what this one has settled.
-func (p *StackPlan) markHazards() error {
+// markServices records what the specs of the services do not say, such as the hazards that stay a problem until another deploy.
+func (p *StackPlan) markServices() error {
 	if !p.base.HasLevel(state.LevelVerdicts) {
 		return nil
 	}
 	for _, s := range slices.Collect(p.view().ServicesOfStack(p.stack)) {
 		next := *s
-		if !p.automatic {
+		wanted := p.definition(s)
+		switch {
+		case p.automatic:
+			control.RecordLostProtections(p.base, p.view(), &next)
+		case wanted != nil && !p.isRollback():
 			next.LostProtections = nil
-		} else if lost := control.LostProtections(p.base, p.view(), s); len(lost) > 0 {
-			next.LostProtections = lost
+			next.DefaultFailureAction = wanted.DefaultFailureAction && s.Routed()
 		}
 		if other := p.view().Service(s.Supersedes); other != nil && !p.isRollback() && (p.defines(other) || !p.refusesSecondWriter) {
 			next.Supersedes = ""
 		}
-		if next.Supersedes == s.Supersedes && slices.Equal(next.LostProtections, s.LostProtections) {
+		hasSameHazards := next.Supersedes == s.Supersedes && slices.Equal(next.LostProtections, s.LostProtections)
+		if hasSameHazards && next.DefaultFailureAction == s.DefaultFailureAction {
 			continue
 		}
 		if err := p.put(state.Put(&next)); err != nil {

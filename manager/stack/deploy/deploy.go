@@ -55,7 +55,7 @@ func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error)
 	if err := p.planWhole(); err != nil {
 		return nil, err
 	}
-	if err := p.markHazards(); err != nil {
+	if err := p.markServices(); err != nil {
 		return nil, err
 	}
 	if p.back == nil {

@@ -47,7 +47,17 @@ func renameError(v *state.View, volume, oldName string) error {
 }
 
 func (p *StackPlan) defines(s *state.Service) bool {
-	return slices.ContainsFunc(p.spec.Services, func(o stackspec.Service) bool { return strings.EqualFold(o.Name, s.Spec.Name) })
+	return p.definition(s) != nil
+}
+
+// definition returns s as the deployed spec has it, or nil.
+func (p *StackPlan) definition(s *state.Service) *stackspec.Service {
+	for i := range p.spec.Services {
+		if wanted := &p.spec.Services[i]; strings.EqualFold(wanted.Name, s.Spec.Name) {
+			return wanted
+		}
+	}
+	return nil
 }
 
 // compareProgram ignores tags and digests, which change with time, and the name of a built image, which contains that of its service.

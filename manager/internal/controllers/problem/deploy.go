@@ -80,14 +80,18 @@ func variantOf(s *state.Service, reason string) string {
 	return fmt.Sprint(reason, "/", query.Deref(s.Trial).Revision)
 }
 
-// unprotectedRoutes lasts until the next deploy, because nobody may have read the warning of the rollback.
+// unprotectedRoutes repeats the warning of a rollback, which nobody may have read.
 func unprotectedRoutes(f facts) (found []condition) {
 	for s := range f.view.Services() {
-		if len(s.LostProtections) > 0 && !s.Stopped {
+		var messages []string
+		for _, loss := range s.LostProtections {
+			messages = append(messages, loss.Message)
+		}
+		if len(messages) > 0 && !s.Stopped {
 			found = append(found, condition{
 				key: "unprotected/" + s.ID, object: serviceObject(s), stack: stackOf(s),
 				summary: "a rollback has removed the protection of a route of service " + s.Spec.Name,
-				cause:   strings.Join(s.LostProtections, "; "), fix: "deploy the protection again with a version that works",
+				cause:   strings.Join(messages, "; "), fix: "deploy the protection again with a version that works",
 			})
 		}
 	}

@@ -30,7 +30,9 @@ func updateScenarios() []scenario {
 	}, {
 		name: "lost login", kind: notify.RouteUnprotected, check: "routes", audience: "shop", needsLevel4: true, repair: resetWeb,
 		raise: func(c *cluster) {
-			c.putWeb(1, func(s *state.Service) { s.LostProtections = []string{"the rollback removes the authentication"} })
+			c.putWeb(1, func(s *state.Service) {
+				s.LostProtections = []state.LostProtection{{Message: "the rollback removes the authentication"}}
+			})
 		},
 	}, {
 		name: "killed child", kind: notify.OutOfMemory, check: "services", audience: "shop", needsLevel4: true,
