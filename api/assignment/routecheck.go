@@ -34,11 +34,15 @@ type RouteRequest struct {
 	Headers  []ingress.Header `json:"headers,omitempty"`
 }
 
-// Response is an HTTP status, or NoResponse.
+// Response is an HTTP status, or one of these constants.
 type Response int
 
-// NoResponse means that a request timed out, or that its connection failed.
-const NoResponse Response = -1
+const (
+	// NoResponse means that a request timed out, or that its connection failed.
+	NoResponse Response = -1
+	// TruncatedResponse has a good status, but its connection closed before the end of the body.
+	TruncatedResponse Response = -2
+)
 
 // Works accepts client errors and redirects, because the request has no credentials and its path may not exist.
 func (r Response) Works() bool { return r > 0 && r < http.StatusInternalServerError }
@@ -52,6 +56,9 @@ func (r Response) MayBeStarting() bool {
 func (r RouteRequest) Describe(got Response) string {
 	if got == NoResponse {
 		return fmt.Sprintf("GET %s%s gets no response", r.Host, r.Path)
+	}
+	if got == TruncatedResponse {
+		return fmt.Sprintf("GET %s%s gets a truncated response", r.Host, r.Path)
 	}
 	return fmt.Sprintf("GET %s%s gets the status %d", r.Host, r.Path, got)
 }

@@ -131,6 +131,7 @@ func TestBadReleasesFailAtEveryEntryPoint(t *testing.T) {
 		"unlistening":    {reason: api.VerdictPortClosed},
 		"errors":         {program: errors, reason: api.VerdictServerErrors},
 		"late-errors":    {program: changing(always(http.StatusOK), 2*time.Second, errors), reason: api.VerdictServerErrors},
+		"truncates":      {program: always(assignment.TruncatedResponse), reason: api.VerdictServerErrors},
 		"never-warm":     {program: always(http.StatusServiceUnavailable), reason: api.VerdictServerErrors},
 		"hangs":          {program: hangs, reason: api.VerdictNoResponse},
 		"checkout-fails": {program: onPath("/checkout", errors), rate: 10, reason: api.VerdictServerErrors},

@@ -28,7 +28,7 @@ const (
 // Dial connects to a task.
 type Dial func(context.Context, netip.AddrPort) (net.Conn, error)
 
-// Send returns the status of one request. It follows no redirect, and a body that breaks off at once counts as no response.
+// Send returns the status of one request. It follows no redirect.
 func Send(ctx context.Context, dial Dial, addr netip.Addr, r assignment.RouteRequest) assignment.Response {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -53,10 +53,11 @@ func Send(ctx context.Context, dial Dial, addr netip.Addr, r assignment.RouteReq
 	defer response.Body.Close()
 	defer time.AfterFunc(bodyTime, cancel).Stop()
 	isUpgrade := response.StatusCode == http.StatusSwitchingProtocols // whose body ignores the context
-	if !isUpgrade && breaksOff(response.Body) && ctx.Err() == nil {
-		return assignment.NoResponse
+	status := assignment.Response(response.StatusCode)
+	if !isUpgrade && breaksOff(response.Body) && ctx.Err() == nil && status.Works() {
+		return assignment.TruncatedResponse
 	}
-	return assignment.Response(response.StatusCode)
+	return status
 }
 
 func breaksOff(body io.Reader) bool {

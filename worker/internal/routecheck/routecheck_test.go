@@ -62,7 +62,7 @@ func TestSample(t *testing.T) {
 		"a.test/closes:80":            {assignment.NoResponse},
 		"a.test/stream:80":            {200},
 		"a.test/client:80":            {200},
-		"a.test/short:80":             {assignment.NoResponse},
+		"a.test/short:80":             {assignment.TruncatedResponse},
 		"a.test/once:80":              {200},
 		"a.test:80,method=POST":       nil,
 		"a.test:80,port_check=off":    nil,
