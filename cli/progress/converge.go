@@ -58,7 +58,7 @@ func (c *convergence) step(s sight, now time.Time) Outcome {
 	if o, final := jobResult(s.service); final {
 		return o
 	}
-	if err := c.status(s.service.UpdateStatus); err != nil {
+	if err := c.status(s); err != nil {
 		return Outcome{Err: err}
 	}
 	r := c.applyVerdict(s, c.evaluate(s, now))
@@ -180,7 +180,8 @@ func (c *convergence) baseline(s sight) *uint64 {
 
 // status reads what the server says of the update. "completed" says nothing
 // here: it may be left from an earlier update, and the tasks tell.
-func (c *convergence) status(u *swarm.UpdateStatus) error {
+func (c *convergence) status(s sight) error {
+	u := s.service.UpdateStatus
 	if u == nil {
 		return nil
 	}
@@ -191,6 +192,10 @@ func (c *convergence) status(u *swarm.UpdateStatus) error {
 		return fmt.Errorf("service rollback paused: %s", u.Message)
 	case swarm.UpdateStateRollbackStarted, swarm.UpdateStateRollbackCompleted:
 		c.rolling = true
+		hasMissedStart := c.reason == "" && u.State == swarm.UpdateStateRollbackCompleted // as when it replaces no task
+		if hasMissedStart && s.verdict != nil && s.verdict.RolledBack && c.judged {
+			c.reason = s.verdict.Message + "; " + u.Message
+		}
 		if c.reason == "" { // what it began with says why, what it ends with does not
 			c.reason = u.Message
 		}

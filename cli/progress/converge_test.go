@@ -377,3 +377,16 @@ func TestStepDoesNotWaitForReplicasThatTheAutoscalerAdds(t *testing.T) {
 		}
 	}
 }
+
+func TestARollbackWhoseStartWasMissedHasItsReason(t *testing.T) {
+	now := time.Now()
+	c := convergence{}
+	s := sight{service: replicated(1), tasks: runningTasks(1), verdict: &api.Verdict{State: api.VerdictPending}}
+	c.step(s, now)
+	s.verdict = &api.Verdict{State: api.VerdictFailed, Message: "status 500", RolledBack: true}
+	s.service.UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStateRollbackCompleted, Message: "rollback completed"}
+	const want = "service update rolled back: status 500; rollback completed"
+	if o := c.step(s, now.Add(time.Minute)); fmt.Sprint(o.Err) != want {
+		t.Errorf("got %v, want %s", o.Err, want)
+	}
+}
