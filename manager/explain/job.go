@@ -38,7 +38,7 @@ func explainRuns(v *state.View, s *state.Service, now time.Time) finding {
 		why.State, why.Cause = "paused", "the schedule is paused"
 		why.fix("shoal job resume " + s.Spec.Name)
 	case len(job.Policy.Predecessors()) > 0:
-		why.Cause = "the next run follows a success of " + strings.Join(cron.Awaited(v, s), " and ")
+		explainPredecessors(v, s, &why)
 	case job.Policy.Scheduled():
 		why.Cause = "the next run is at " + job.NextRun.Format(time.RFC3339)
 	default:
@@ -141,5 +141,17 @@ func explainActiveRuns(v *state.View, s *state.Service, now time.Time, why *find
 	}
 	if len(why.Fixes) > 0 {
 		why.fix(fixStopRun + s.Spec.Name)
+	}
+}
+
+func explainPredecessors(v *state.View, s *state.Service, why *finding) {
+	awaited := cron.Awaited(v, s)
+	why.Cause = "the next run follows a success of " + strings.Join(awaited, " and ")
+	for _, name := range awaited {
+		before := v.ServiceByName(name)
+		if before != nil && query.Deref(v.Job(before.ID)).Last.State == jobspec.Failed {
+			why.Evidence = append(why.Evidence, "the last run of "+name+" has failed")
+			why.fix("shoal job run " + name)
+		}
 	}
 }

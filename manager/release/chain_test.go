@@ -1,12 +1,14 @@
 package release_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/jobspec"
 )
 
@@ -30,17 +32,7 @@ func TestAJobCombinesOnlyRunsOfOneRound(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			runWithMesh(t, func(c *cluster) {
-				d := c.routed()
-				for job, schedule := range map[string]string{"o": test.orders, "p": test.prices, "r": ""} {
-					s := service(job, job)
-					s.Mode.ReplicatedJob = &swarm.ReplicatedJob{}
-					s.Job = &jobspec.Policy{Cron: []string{schedule}}
-					if schedule == "" {
-						s.Job = &jobspec.Policy{After: []string{"shop_o", "shop_p"}}
-					}
-					d.Spec.Services = append(d.Spec.Services, s)
-				}
-				c.changeStack("", d)
+				c.deployChain(test.orders, test.prices)
 				for step := range strings.FieldsSeq(test.steps) {
 					c.takeChainStep(step)
 				}
@@ -48,6 +40,30 @@ func TestAJobCombinesOnlyRunsOfOneRound(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestWhyNamesAFailedPredecessor(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.deployChain("@yearly", "@yearly")
+		c.takeChainStep("p")
+		c.takeChainStep("o!")
+		c.contains(fmt.Sprint(get[api.Why](c, "/shoal/v1/why/shop_r")), "the last run of shop_o has failed", "shoal job run shop_o")
+	})
+}
+
+// deployChain deploys the job r, which follows o and p with these schedules.
+func (c *cluster) deployChain(orders, prices string) {
+	d := c.routed()
+	for job, schedule := range map[string]string{"o": orders, "p": prices, "r": ""} {
+		s := service(job, job)
+		s.Mode.ReplicatedJob = &swarm.ReplicatedJob{}
+		s.Job = &jobspec.Policy{Cron: []string{schedule}}
+		if schedule == "" {
+			s.Job = &jobspec.Policy{After: []string{"shop_o", "shop_p"}}
+		}
+		d.Spec.Services = append(d.Spec.Services, s)
+	}
+	c.changeStack("", d)
 }
 
 func (c *cluster) takeChainStep(step string) {
