@@ -40,12 +40,12 @@ func lostProtections(before, after *state.View, s *state.Service) (losses []stat
 // RecordLostProtections adds what an automatic rollback removes to s, a copy of its result.
 func RecordLostProtections(before, after *state.View, s *state.Service) {
 	if after.HasLevel(state.LevelVerdicts) {
-		s.LostProtections = distinctLosses(slices.Concat(s.LostProtections, lostProtections(before, after, s)))
+		s.LostProtections = distinctLosses(slices.Concat(lostProtections(before, after, s), s.LostProtections))
 	}
 }
 
 func distinctLosses(losses []state.LostProtection) []state.LostProtection {
-	slices.SortFunc(losses, func(a, b state.LostProtection) int { return strings.Compare(a.Message, b.Message) })
+	slices.SortStableFunc(losses, func(a, b state.LostProtection) int { return strings.Compare(a.Message, b.Message) })
 	return slices.CompactFunc(losses, func(a, b state.LostProtection) bool { return a.Message == b.Message })
 }
 

@@ -3,6 +3,7 @@ package release_test
 import (
 	"fmt"
 	"net/http"
+	"strconv"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/ingress"
+	"shoal/api/notify"
 	"shoal/api/stackspec"
 )
 
@@ -46,6 +48,8 @@ func TestOnlyAChosenPauseLeavesABadVersionInPlace(t *testing.T) {
 					want = swarm.UpdateStatePaused
 				}
 				c.equal("update", string(c.web().UpdateStatus.State), string(want))
+				c.wait(90 * time.Second)
+				c.equal("is down", strconv.FormatBool(c.problem(notify.ServiceDown).ID != ""), strconv.FormatBool(test.pauses))
 			})
 		})
 	}
@@ -59,7 +63,7 @@ func TestACrashAfterScalingRestoresTheOldVersion(t *testing.T) {
 		c.editWeb(scaleToTwo)
 		c.wait(5 * time.Minute)
 		c.equal("image", c.webImage(), "web:1")
-		c.equal("replicas", fmt.Sprint(c.web().Replicas()), "2")
+		c.equal("replicas", strconv.Itoa(c.web().Replicas()), "2")
 	})
 }
 

@@ -106,7 +106,10 @@ func TestAProtectionThatARollbackRemovesIsAProblem(t *testing.T) {
 					s.Routes = append(s.Routes, ingress.Route{Host: "b.test", Port: 80, TLS: ingress.TLSOff})
 				})
 				c.contains(c.problem(notify.RouteUnprotected).Cause, "removes the allow list of route a.test")
-				c.post(shopStack, c.webStack("web:1"))
+				c.changeStack("", c.webStack("broken"))
+				c.contains(c.problem(notify.RouteUnprotected).Cause, "removes the allow list")
+				c.changeStack("", c.webStack("web:1"))
+				c.changeStack("", c.webStack("broken"))
 				c.equal("after a deploy", c.problem(notify.RouteUnprotected).Cause, "")
 
 				c.wait(time.Minute)

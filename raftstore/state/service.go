@@ -95,6 +95,8 @@ type LostProtection struct {
 	// The requests for Changed now take the route Open.
 	Changed, Open string
 	Message       string
+	// Accepted means that the stack's last deploy has left the route open too. Its failure revokes that.
+	Accepted bool `json:",omitempty"`
 }
 
 // OneOff names the replica whose volumes a one-off task uses.

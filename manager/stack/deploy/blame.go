@@ -84,9 +84,11 @@ func (p *StackPlan) markServices() error {
 		wanted := p.definition(s)
 		switch {
 		case p.automatic:
+			next.LostProtections = withAcceptance(s.LostProtections, false)
 			control.RecordLostProtections(p.base, p.view(), &next)
 		case wanted != nil && !p.isRollback():
-			next.LostProtections = nil
+			open := slices.DeleteFunc(slices.Clone(s.LostProtections), func(loss state.LostProtection) bool { return loss.Accepted })
+			next.LostProtections = withAcceptance(open, true)
 			next.DefaultFailureAction = wanted.DefaultFailureAction && s.Routed()
 		}
 		if other := p.view().Service(s.Supersedes); other != nil && !p.isRollback() && (p.defines(other) || !p.refusesSecondWriter) {
@@ -101,4 +103,12 @@ func (p *StackPlan) markServices() error {
 		}
 	}
 	return nil
+}
+
+func withAcceptance(losses []state.LostProtection, isAccepted bool) (marked []state.LostProtection) {
+	for _, loss := range losses {
+		loss.Accepted = isAccepted
+		marked = append(marked, loss)
+	}
+	return marked
 }

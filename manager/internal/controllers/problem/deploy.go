@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/api"
+	"shoal/api/stackspec"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -85,7 +86,9 @@ func unprotectedRoutes(f facts) (found []condition) {
 	for s := range f.view.Services() {
 		var messages []string
 		for _, loss := range s.LostProtections {
-			messages = append(messages, loss.Message)
+			if !loss.Accepted || query.Deref(f.view.Stack(stackOf(s))).Phase == stackspec.Deploying {
+				messages = append(messages, loss.Message)
+			}
 		}
 		if len(messages) > 0 && !s.Stopped {
 			found = append(found, condition{

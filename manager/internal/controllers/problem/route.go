@@ -98,10 +98,20 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 	match := r.Match()
 	key := "route/" + match
 	history := f.samples.routes[routeKey{serviceID: s.ID, match: match}]
+	c := condition{key: key, object: routeObject(s, match), stack: stackOf(s), since: history.failingSince, summary: "most requests to " + match + " fail"}
+	hasLasted := history.failingAt.Sub(history.failingSince) >= failingTime
+	failedAt := startOf(f.view, key, f.now)
+	if hasLasted {
+		failedAt = history.failingAt.Add(-checkEvery - sampleTimeout) // a sample counts the requests since the one before it
+	}
 	switch {
 	case history.works:
 		return nil
-	case history.failingAt.Sub(history.failingSince) < failingTime, history.failingAt.Before(query.Deref(s.Trial).StartedAt):
+	case f.view.Problem(key) != nil && isReplacedSince(f.view, s, failedAt): // the stored fix could undo the repair
+		c.cause = "the tasks of service " + s.Spec.Name + " have been replaced since, and too few requests have succeeded to confirm a repair"
+		c.fix = fmt.Sprintf("send %d requests to %s", 2*minRequests, match)
+		return []condition{c}
+	case !hasLasted, history.failingAt.Before(query.Deref(s.Trial).StartedAt):
 		return []condition{unknown(key)}
 	}
 	cause := "service " + s.Spec.Name + " responds with server errors, too late or not at all"
@@ -123,10 +133,20 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 		cause += " since its last update"
 		fix += ` # to undo the update, run "` + undo + `"`
 	}
-	return []condition{{
-		key: key, object: routeObject(s, match), stack: stackOf(s), since: history.failingSince,
-		summary: "most requests to " + match + " fail", cause: cause, fix: fix, variant: variantOf(s, reason),
-	}}
+	c.cause = cause
+	c.fix = fix
+	c.variant = variantOf(s, reason)
+	return []condition{c}
+}
+
+// isReplacedSince reports whether s has ready tasks, and all of them have become ready after a time.
+func isReplacedSince(v *state.View, s *state.Service, at time.Time) bool {
+	for t := range v.TasksOfService(s.ID) {
+		if isReady(v, t) && !t.ChangedAt().After(at) {
+			return false
+		}
+	}
+	return hasReadyTask(v, s)
 }
 
 // startOf prefers the stored start of a problem, because a new leader has not seen the earlier requests.

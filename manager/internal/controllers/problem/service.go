@@ -204,7 +204,8 @@ func isStarting(f facts, t *state.Task) bool {
 	hasLostNode := t.NodeID != "" && f.view.NodeGone(t.NodeID)
 	waits := t.Desired == taskstate.Ready && t.Status.Cause() == taskstate.NoReason
 	hasError := t.Status.Err != "" && !waits
-	hasFailed := hasError || t.Restarts.Quick > 0 || t.MissedPortCheck()
+	isRejected := t.Status.Response != 0 && query.Deref(f.view.Verdict(t.ServiceID)).Result.State == api.VerdictFailed
+	hasFailed := hasError || t.Restarts.Quick > 0 || t.MissedPortCheck() || isRejected
 	return isWanted && !hasLostNode && !hasFailed && f.now.Sub(t.CreatedAt) < plannedGrace
 }
 

@@ -43,9 +43,10 @@ type sighting struct {
 	lasted, lastedInGrace time.Duration
 	grace, longestGrace   time.Duration
 
-	isOpen      bool
-	item        Item
-	describedAt time.Time
+	isOpen       bool
+	item         Item
+	describedAt  time.Time
+	describedFix string // of the condition
 
 	variant      string
 	variantSince time.Time
@@ -138,13 +139,14 @@ func (s *sighting) update(ctx context.Context, f facts, c finding, mayExplain bo
 	old := s.item.Problem
 	isSame := next.Kind == old.Kind && next.Severity == old.Severity && next.StartedAt.Equal(old.StartedAt) && next.IsNotice == s.item.IsNotice
 	isSame = isSame && next.Variant == s.item.Variant
-	isCurrent := f.now.Sub(s.describedAt) < describeEvery
+	isCurrent := f.now.Sub(s.describedAt) < describeEvery && c.fix == s.describedFix // an outdated command can do harm
 	mustWait := c.explain && !mayExplain
 	if isSame && (isCurrent || mustWait) {
 		return false
 	}
 	if !mustWait {
 		s.describedAt = f.now
+		s.describedFix = c.fix
 	}
 	explains := c.explain && mayExplain
 	if explains {

@@ -1,6 +1,7 @@
 package problem_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -104,5 +105,44 @@ func TestAProblemIsAnnouncedAgainWithANewVersionOrCause(t *testing.T) {
 		requesting(10, 0)(c)
 		c.pass(5 * time.Minute)
 		c.wantStatuses(notify.RouteFailing, notify.Firing, notify.Firing, notify.Firing, notify.Resolved)
+	})
+}
+
+func TestAQuietRouteSuggestsNoSecondRollback(t *testing.T) {
+	checkQuietRollback(t, requesting(10, 4))
+	checkQuietRollback(t, requesting(10, 10))
+}
+
+func checkQuietRollback(t *testing.T, lastRequests func(*cluster)) {
+	t.Helper()
+	inCluster(t, state.Level, func(c *cluster) {
+		problem := func() (p api.Problem) {
+			for stored := range c.View().Problems() {
+				if stored.Problem.Kind == notify.RouteFailing {
+					p = stored.Problem
+				}
+			}
+			return p
+		}
+		c.putVerdict(2, api.VerdictRegressed)
+		requesting(10, 10)(c)
+		c.pass(2 * time.Minute)
+		lastRequests(c)
+		c.pass(time.Minute)
+		if p := problem(); !strings.Contains(p.Fix, "to undo the update") {
+			t.Errorf("before the rollback: %+v", p)
+		}
+		resetWeb(c)
+		c.Apply(state.Delete(state.KindTask, "t1"), state.Put(webTask("t2", 1)))
+		c.pass(5 * time.Second)
+		requesting(0, 0)(c)
+		c.pass(10 * time.Second)
+		if p := problem(); !strings.HasPrefix(p.Fix, "send 10 requests") {
+			t.Errorf("after the rollback: %+v", p)
+		}
+		c.pass(5 * time.Minute)
+		requesting(10, 0)(c)
+		c.pass(15 * time.Minute)
+		c.wantStatuses(notify.RouteFailing, notify.Firing, notify.Resolved)
 	})
 }
