@@ -86,7 +86,9 @@ func unprotectedRoutes(f facts) (found []condition) {
 	for s := range f.view.Services() {
 		var messages []string
 		for _, loss := range s.LostProtections {
-			if !loss.Accepted || query.Deref(f.view.Stack(stackOf(s))).Phase == stackspec.Deploying {
+			phase := query.Deref(f.view.Stack(stackOf(s))).Phase
+			awaitsSuccess := phase == stackspec.Deploying || phase == stackspec.Failed
+			if !loss.Accepted || awaitsSuccess {
 				messages = append(messages, loss.Message)
 			}
 		}
