@@ -104,8 +104,8 @@ func TestCreateTakesEveryFlag(t *testing.T) {
 			LogDriver: &swarm.Driver{Name: "json-file", Options: map[string]string{"max-size": "10m"}},
 		},
 		Mode:           swarm.ServiceMode{Replicated: &swarm.ReplicatedService{Replicas: &n}},
-		UpdateConfig:   &swarm.UpdateConfig{Delay: 2 * time.Second, Monitor: 5 * time.Second, FailureAction: "pause", Order: "start-first"},
-		RollbackConfig: &swarm.UpdateConfig{Parallelism: 1, Monitor: 5 * time.Second, FailureAction: "pause", MaxFailureRatio: 0.5, Order: "stop-first"},
+		UpdateConfig:   &swarm.UpdateConfig{Delay: 2 * time.Second, Monitor: 5 * time.Second, Order: "start-first"},
+		RollbackConfig: &swarm.UpdateConfig{Parallelism: 1, Monitor: 5 * time.Second, MaxFailureRatio: 0.5, Order: "stop-first"},
 		EndpointSpec: &swarm.EndpointSpec{Mode: "vip", Ports: []swarm.PortConfig{
 			{Protocol: "udp", TargetPort: 53, PublishedPort: 53, PublishMode: "host"}, {Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "ingress"},
 		}},
