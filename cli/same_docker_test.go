@@ -35,10 +35,21 @@ func TestPostsWhatTheDockerCommandPosts(t *testing.T) {
 	} {
 		t.Run(line, func(t *testing.T) {
 			docker, shoal := both(t, line)
+			omitDefaultFailureActions(docker)
 			if diff := cmp.Diff(docker, shoal); diff != "" {
 				t.Errorf("spec (-docker +shoal):\n%s", diff)
 			}
 		})
+	}
+}
+
+// omitDefaultFailureActions applies the one intended difference: shoal leaves this default
+// to the managers, who store the same value and record that no user has chosen it.
+func omitDefaultFailureActions(spec swarm.ServiceSpec) {
+	for _, config := range []*swarm.UpdateConfig{spec.UpdateConfig, spec.RollbackConfig} {
+		if config != nil && config.FailureAction == swarm.UpdateFailureActionPause {
+			config.FailureAction = ""
+		}
 	}
 }
 
