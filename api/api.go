@@ -29,6 +29,9 @@ const RequestHeader = "X-Shoal-Request"
 // LevelHeader has the feature level whose fields a client knows. One without it may have dropped some from a spec that it has read.
 const LevelHeader = "X-Shoal-Level"
 
+// FeatureLevel is the highest feature level of the fields in this package and those below it.
+const FeatureLevel = 5
+
 // RepeatedHeader says that the same request was sent before, and may still be
 // under way: refusing this one must refuse that one too.
 const RepeatedHeader = "X-Shoal-Repeated"

@@ -104,10 +104,15 @@ type NodeRelease struct {
 type ClientRequest struct {
 	Name string // of the user, for logs
 	CSR  []byte // PEM, made with the user's own key
+	// Revocable stores the certificate as an admin's credential, which only managers with a leader accept.
+	// A caller whose own credential can be revoked gets no other kind.
+	Revocable bool `json:"-"`
 }
 
 // ClientResponse is what such a user needs besides their key.
 type ClientResponse struct {
 	Certificate []byte // PEM, with cross certificates
 	RootCert    []byte // PEM
+	// Credential is the name by which the certificate can be revoked, or "".
+	Credential string `json:",omitempty"`
 }

@@ -48,4 +48,5 @@ const (
 	ObjectVolume      ObjectType = "volume"
 	ObjectRepository  ObjectType = "repository"
 	ObjectDestination ObjectType = "destination"
+	ObjectQuota       ObjectType = "quota"
 )

@@ -3,7 +3,6 @@ package access
 
 import (
 	"path"
-	"slices"
 	"time"
 )
 
@@ -24,16 +23,18 @@ type Rights struct {
 	Stacks []string `json:",omitempty"`
 	// Grants lift restrictions of a deployer.
 	Grants []Grant `json:",omitempty"`
+	// Also has the further rules that a login has matched, none with a higher role. Use For before asking about a grant.
+	Also []Scope `json:",omitempty" level:"5"`
 }
 
 // Covers reports whether a stack is in scope. Objects outside stacks have the empty name.
 func (r Rights) Covers(stack string) bool {
-	return len(r.Stacks) == 0 || stack != "" && slices.ContainsFunc(r.Stacks, func(pattern string) bool { return matches(pattern, stack) })
+	return r.anyScope(func(s Scope) bool { return s.covers(stack) })
 }
 
 // CanDeploy reports whether the holder may change the workloads of a stack.
 func (r Rights) CanDeploy(stack string) bool {
-	return (r.Role == Deployer || r.Role == Admin) && r.Covers(stack)
+	return r.anyScope(func(s Scope) bool { return s.deploys() && s.covers(stack) })
 }
 
 // Unrestricted reports whether the holder may do everything, including operations on nodes.

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,15 +48,19 @@ const (
 
 // Has reports whether the holder has a host grant. An admin of some stacks has all but Engine.
 func (r Rights) Has(g Grant) bool {
-	return r.Unrestricted() || r.Role == Admin && g != Engine || slices.Contains(r.Grants, g)
+	if g == Engine { // it belongs to no stack
+		return r.Unrestricted() || r.anyScope(func(s Scope) bool { return slices.Contains(s.Grants, g) })
+	}
+	return r.Role == Admin || slices.Contains(r.Grants, g)
 }
 
 // Shares reports whether a grant lets the holder's services use the named object.
 func (r Rights) Shares(k Kind, name string) bool {
-	return slices.ContainsFunc(r.Grants, func(g Grant) bool {
+	shares := func(g Grant) bool {
 		pattern, ok := strings.CutPrefix(string(g), string(k)+":")
 		return ok && matches(pattern, name)
-	})
+	}
+	return r.anyScope(func(s Scope) bool { return slices.ContainsFunc(s.Grants, shares) })
 }
 
 // MayRoute reports whether the holder may take a host name that no other stack has.
@@ -71,6 +76,8 @@ func (r Rights) Validate() error {
 	switch {
 	case !slices.Contains([]Role{Viewer, Deployer, Admin}, r.Role):
 		return fmt.Errorf("invalid role %.60q: use viewer, deployer or admin", r.Role)
+	case len(r.Also) > 0:
+		return errors.New("invalid Also: only a login can have several roles; remove it")
 	case len(r.Stacks) > MaxEntries || len(r.Grants) > MaxEntries:
 		return fmt.Errorf("too many stack patterns or grants: use at most %d of each", MaxEntries)
 	case len(r.Grants) > 0 && (r.Role == Viewer || r.Unrestricted()):

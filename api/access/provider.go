@@ -54,13 +54,26 @@ type ProviderSpec struct {
 	Scopes []string `json:",omitempty"`
 	// CACert replaces the system's certificate authorities. It is in PEM.
 	CACert string `json:",omitempty"`
+	// Match defaults to MatchFirst. It is "" for a provider from before feature level 5, whose rules do not see UserInfo.
+	Match Match `json:",omitempty" level:"5"`
 }
+
+// Match says which of the rules that match a user apply.
+type Match string
+
+// The values of Match.
+const (
+	MatchFirst Match = "first"
+	MatchAll   Match = "all"
+)
 
 // ProviderUpdate changes the fields of a ProviderSpec that are not nil. Rules and tokens stay.
 type ProviderUpdate struct {
 	ClientSecret *string   `json:",omitempty"`
 	Scopes       *[]string `json:",omitempty"`
 	CACert       *string   `json:",omitempty"`
+	// Match revokes the tokens of logins if it changes from MatchAll.
+	Match Match `json:",omitempty"`
 }
 
 // Provider is a provider as the API reports it.
@@ -71,7 +84,7 @@ type Provider struct {
 	CAHash string
 }
 
-// Rule gives rights to those whose ID token has all of some claims. The first rule that matches applies.
+// Rule gives rights to those whose ID token has all of some claims.
 type Rule struct {
 	ID     int `json:",omitempty"` // assigned by the cluster
 	Claims []Claim
@@ -115,6 +128,8 @@ func (p ProviderSpec) Validate() error {
 		return fmt.Errorf("invalid name %.80q: use 1 to 32 letters, digits, '_', '.' or '-', starting with a letter or digit", p.Name)
 	case p.Type != OIDC && !p.Type.IsCI():
 		return fmt.Errorf("invalid type %.80q: use oidc, github or gitlab", p.Type)
+	case !slices.Contains([]Match{"", MatchFirst, MatchAll}, p.Match):
+		return fmt.Errorf("invalid match %.80q: use first or all", p.Match)
 	case p.Type == OIDC && strings.TrimSuffix(p.Issuer, "/") == GitHubIssuer:
 		return errors.New("invalid issuer: it is that of GitHub Actions; use --github")
 	case p.Type == OIDC && p.ClientID == "":
@@ -166,7 +181,7 @@ func (r Rule) ValidateFor(t ProviderType) error {
 			t, strings.Join(t.IDClaims(), " or "), t.IDClaims()[0])
 	}
 	if !slices.ContainsFunc(r.Claims, Claim.isSelective) {
-		return errors.New("the rule would match everybody whom the issuer knows: add a claim such as groups=NAME or email=*@example.com")
+		return errors.New("the rule would match everybody whom the issuer knows: add a claim such as groups=NAME")
 	}
 	return r.Validate()
 }

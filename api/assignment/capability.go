@@ -33,6 +33,9 @@ const CapabilityTraffic = "traffic"
 // CapabilityBackupSets means that a verify command gets all volumes of a backup.
 const CapabilityBackupSets = "backup-sets"
 
+// CapabilityAuthPorts means that the node's proxy and its network policies know Service.AuthPorts.
+const CapabilityAuthPorts = "auth-ports"
+
 // Capabilities returns what a worker of this version reports in Hello. A capability
 // is a part of a task's spec that earlier workers silently ignore. Names are stored
 // and compared across versions, so they never change.
@@ -41,7 +44,7 @@ func Capabilities() []string {
 		CapabilityCustomDNS, CapabilityReadOnlySocket, CapabilityLocalNetworks, CapabilityEndpoints, CapabilityAssignedGPUs,
 		CapabilityTraffic,
 		CapabilityNetworkPolicy, CapabilityRoutes, CapabilityPortCheck, CapabilityBackupSets,
-		CapabilityTunnelPaths, CapabilityExtendedRoutes,
+		CapabilityTunnelPaths, CapabilityExtendedRoutes, CapabilityAuthPorts,
 	}
 	for _, f := range gatedRunFields() {
 		names = append(names, f.Path)

@@ -137,6 +137,8 @@ type Service struct {
 	PolicyOwner string `json:"policyOwner,omitempty"`
 	// Routes lead to the Mesh addresses of its endpoints.
 	Routes []ingress.Route `json:"routes,omitempty"`
+	// AuthPorts get the requests of forward_auth without a route. They require CapabilityAuthPorts.
+	AuthPorts []uint16 `json:"authPorts,omitempty"`
 	// RouteGeneration is what a task reports in its status once it has checked the ports of Routes.
 	RouteGeneration uint64 `json:"routeGeneration,omitempty"`
 	// CanaryWeight is the percentage of requests and new connections that goes to Candidate endpoints.

@@ -55,3 +55,24 @@ func withManagerTLS(config func(root *x509.Certificate) *tls.Config, caFile stri
 		return nil
 	}
 }
+
+// RemoveTokensOf revokes the credentials that belong to a person, and returns their names. See access.Credential.BelongsTo.
+func (c *Client) RemoveTokensOf(ctx context.Context, owner string) (names []string, _ error) {
+	err := c.call(ctx, http.MethodDelete, prefix+"/tokens"+params{"owner": owner}.encode(), nil, nil, &names)
+	return names, err
+}
+
+// UpdateToken gives a token or certificate another owner.
+func (c *Client) UpdateToken(ctx context.Context, ref string, update access.UpdateRequest) error {
+	return c.call(ctx, http.MethodPost, objectPath("tokens", ref), nil, update, nil)
+}
+
+// ConfirmTokens records that an admin has reviewed the credentials and login rules after a restore.
+func (c *Client) ConfirmTokens(ctx context.Context) error {
+	return c.call(ctx, http.MethodPost, prefix+"/token-confirmation", nil, struct{}{}, nil)
+}
+
+// Logout revokes the client's token if it is that of a login. Other tokens may have further users.
+func (c *Client) Logout(ctx context.Context) error {
+	return c.call(ctx, http.MethodDelete, access.LoginPath, nil, nil, nil)
+}

@@ -9,6 +9,7 @@ import (
 	"shoal/api/access"
 	"shoal/api/client"
 	"shoal/api/failure"
+	"shoal/api/gitspec"
 	"shoal/api/notify"
 	"shoal/api/overview"
 	"shoal/api/stackspec"
@@ -31,6 +32,11 @@ func accessRequests(ctx context.Context, c *client.Client) map[string]error {
 		"GET /shoal/v1/whoami":                      errOf(c.Whoami(ctx)),
 		"GET /shoal/v1/tokens":                      errOf(c.ListTokens(ctx)),
 		"POST /shoal/v1/tokens":                     errOf(c.CreateToken(ctx, access.CreateRequest{Name: "ci"})),
+		"DELETE /shoal/v1/tokens?owner=ops":         errOf(c.RemoveTokensOf(ctx, "ops")),
+		"POST /shoal/v1/tokens/ci":                  c.UpdateToken(ctx, "ci", access.UpdateRequest{}),
+		"POST /shoal/v1/token-confirmation":         c.ConfirmTokens(ctx),
+		"DELETE /shoal/v1/login":                    c.Logout(ctx),
+		"POST /shoal/v1/git-sources/shop":           errOf(c.UpdateGitSource(ctx, gitspec.Update{Spec: gitspec.Spec{Stack: "shop"}})),
 		"DELETE /shoal/v1/tokens/ci":                c.RemoveToken(ctx, "ci"),
 		"GET /shoal/v1/overview?limit=5&stack=shop": errOf(c.Overview(ctx, overview.Query{Stack: "shop", Limit: 5})),
 	}

@@ -21,6 +21,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -222,7 +223,7 @@ func (c *Client) newRequest(ctx context.Context, method, path string, header map
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", c.userAgent)
-	req.Header.Set(api.LevelHeader, "4")
+	req.Header.Set(api.LevelHeader, strconv.Itoa(api.FeatureLevel))
 	if c.authorization != "" {
 		req.Header.Set("Authorization", c.authorization)
 	}

@@ -128,6 +128,7 @@ func requests(t *testing.T) map[string]error {
 		"POST /shoal/v1/routes/x/maintenance":                c.StartHostMaintenance(ctx, ingress.Maintenance{Host: "x"}),
 		"DELETE /shoal/v1/routes/x/maintenance":              c.EndHostMaintenance(ctx, "x"),
 		"GET /shoal/v1/route-settings":                       errOf(c.RouteSettings(ctx)),
+		"POST /shoal/v1/route-settings/plan":                 errOf(c.PlanRouteSettings(ctx, ingress.StoredSettings{})),
 		"POST /shoal/v1/route-settings":                      c.UpdateRouteSettings(ctx, ingress.StoredSettings{}),
 		"GET /shoal/v1/why/a/connection?to=b%3A80":           errOf(c.WhyConnection(ctx, "a", "b:80")),
 		"GET /shoal/v1/why/a%2Fb%3F":                         errOf(c.Why(ctx, "a/b?")),

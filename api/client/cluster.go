@@ -52,7 +52,11 @@ func (c *Client) JoinToken(ctx context.Context, role swarm.NodeRole, expires tim
 
 // SignCertificate issues a client certificate for the API over TCP.
 func (c *Client) SignCertificate(ctx context.Context, r api.ClientRequest) (api.ClientResponse, error) {
-	return post[api.ClientResponse](ctx, c, prefix+"/certificates", r)
+	path := prefix + "/certificates"
+	if r.Revocable { // older managers ignore a parameter
+		path += "?revocable=true"
+	}
+	return post[api.ClientResponse](ctx, c, path, r)
 }
 
 // Audit returns the last entries of the audit log; 0 selects the manager's default.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"time"
 
 	"shoal/api/gitspec"
 )
@@ -25,6 +26,11 @@ func (c *Client) CreateGitSource(ctx context.Context, request gitspec.Create) er
 	return c.call(ctx, http.MethodPost, gitspec.Path, nil, request, nil)
 }
 
+// UpdateGitSource changes a source, which then reads its repository again. It does not wait for that.
+func (c *Client) UpdateGitSource(ctx context.Context, update gitspec.Update) (gitspec.Source, error) {
+	return post[gitspec.Source](ctx, c, gitSourcePath(update.Stack), update)
+}
+
 // RemoveGitSource removes a source, and leaves its stack running.
 func (c *Client) RemoveGitSource(ctx context.Context, stack string) error {
 	return c.call(ctx, http.MethodDelete, gitSourcePath(stack), nil, nil, nil)
@@ -43,6 +49,11 @@ func (c *Client) PauseGitSource(ctx context.Context, stack string) error {
 // ResumeGitSource ends a pause.
 func (c *Client) ResumeGitSource(ctx context.Context, stack string) error {
 	return c.call(ctx, http.MethodPost, gitSourcePath(stack)+"/resume", nil, struct{}{}, nil)
+}
+
+// GitSourceHeartbeat is InspectGitSource for the task of a source, which adds the time of its last poll. That may be zero.
+func (c *Client) GitSourceHeartbeat(ctx context.Context, stack string, polledAt time.Time) (gitspec.Source, error) {
+	return get[gitspec.Source](ctx, c, gitSourcePath(stack)+params{"polled": polledAt.UTC().Format(time.RFC3339)}.encode())
 }
 
 // ReportOnGitSource is for the task of a source.

@@ -31,3 +31,8 @@ func (c *Client) StartHostMaintenance(ctx context.Context, m ingress.Maintenance
 func (c *Client) EndHostMaintenance(ctx context.Context, host string) error {
 	return c.call(ctx, http.MethodDelete, objectPath("routes", host)+"/maintenance", nil, nil, nil)
 }
+
+// PlanRouteSettings returns the routes that UpdateRouteSettings would add and remove.
+func (c *Client) PlanRouteSettings(ctx context.Context, s ingress.StoredSettings) (ingress.SettingsPlan, error) {
+	return post[ingress.SettingsPlan](ctx, c, prefix+"/route-settings/plan", s)
+}

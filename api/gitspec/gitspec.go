@@ -1,16 +1,7 @@
-// Package gitspec declares Git sources, each of which keeps a stack or a release at a branch.
+// Package gitspec declares Git sources, each of which keeps a stack or a release at a branch or a tag.
 package gitspec
 
 import (
-	"cmp"
-	"crypto/x509"
-	"errors"
-	"fmt"
-	"net/url"
-	"path"
-	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -29,8 +20,10 @@ const (
 	MinInterval     = 5 * time.Second
 	MaxInterval     = 24 * time.Hour
 	MaxSources      = 200
-	// MaxCheckoutBytes limits the files of a commit.
+	// MaxCheckoutBytes limits the files of a commit that a source can read. It leaves out the largest.
 	MaxCheckoutBytes = 256 << 20
+	// MaxPlanBytes is where the plan of a dry run is cut.
+	MaxPlanBytes = 64 << 10
 	// DeployTimeout is how long the services of a commit have to converge.
 	DeployTimeout = 10 * time.Minute
 
@@ -65,6 +58,8 @@ type Spec struct {
 	CACert     string `json:",omitempty"`
 	// Grants are those of the deployer token with which commits are deployed.
 	Grants []access.Grant `json:",omitempty"`
+	// Tag is followed instead of a branch.
+	Tag string `json:",omitempty" level:"5"`
 }
 
 // Create adds a source.
@@ -72,6 +67,17 @@ type Create struct {
 	Spec
 	// AgeKey decrypts the files named *.age. It is never returned.
 	AgeKey string `json:",omitempty"`
+	// DryRun makes a temporary source, which reports Source.Plan and deploys nothing.
+	DryRun bool `json:",omitempty"`
+}
+
+// Update replaces the spec of a source, which keeps its keys and its record of commits.
+type Update struct {
+	Spec
+	// AgeKey is added to the keys that the source has.
+	AgeKey string `json:",omitempty"`
+	// Generation must be the current one.
+	Generation uint64 `json:",omitempty"`
 }
 
 // Commit is a commit of a source.
@@ -105,6 +111,10 @@ type Deploy struct {
 	Error    string  `json:",omitempty"`
 	// Warnings are those that a user's deploy would have printed.
 	Warnings []string `json:",omitempty"`
+	// MissingImages were new, and in no registry. A commit that has failed is deployed again when one of them arrives.
+	MissingImages []string `json:",omitempty" level:"5"`
+	// Orphans are the stack's services that the files do not define.
+	Orphans []string `json:",omitempty" level:"5"`
 }
 
 // Failure is why nothing was deployed.
@@ -127,7 +137,12 @@ type Status struct {
 	Failure Failure `json:",omitzero"`
 	// SyncsRequested counts the requests to deploy now. SyncsDone is the last that was handled.
 	SyncsRequested, SyncsDone uint64 `json:",omitempty"`
+	// Generation is the request that the last update of the spec has made. That one deploys only files that have changed.
+	Generation uint64 `json:",omitempty" level:"5"`
 }
+
+// IsForced reports whether the newest commit is due even if its files were deployed before.
+func (s Status) IsForced() bool { return s.SyncsRequested > max(s.SyncsDone, s.Generation) }
 
 // Source is a source as the API reports it.
 type Source struct {
@@ -142,6 +157,17 @@ type Source struct {
 	Changed []string `json:",omitempty"`
 	// Absence is set while the leader has no contact with the task of the source.
 	Absence *Absence `json:",omitempty"`
+	// PolledAt is when its task has last looked at the repository.
+	PolledAt  time.Time `json:",omitzero"`
+	HasAgeKey bool      `json:",omitempty"`
+	// New means that the cluster has accepted no commit yet.
+	New bool `json:",omitempty"`
+	// Strict is set for a source that was added at feature level 5 or later. Others read override files, and
+	// accept unset variables and encrypted secrets with a warning.
+	Strict bool `json:",omitempty"`
+	// Plan is the result of a DryRun. Only admins get it.
+	DryRun bool   `json:",omitempty"`
+	Plan   string `json:",omitempty"`
 }
 
 // Absence describes a task that does not ask for the status of its source.
@@ -161,14 +187,8 @@ type Report struct {
 	Pending   Deploy  `json:",omitzero"`
 	// Warnings belong to the commit that was last accepted.
 	Warnings []string `json:",omitempty"`
-}
-
-// Validate reports the first invalid field.
-func (c Create) Validate() error {
-	if len(c.AgeKey) > maxFileBytes {
-		return errors.New("the age key has more than 64 KiB: use a file from age-keygen")
-	}
-	return c.Spec.Validate()
+	// Plan is the output of a dry run.
+	Plan string `json:",omitempty"`
 }
 
 // UsesSSH reports whether the URL is not one of HTTPS.
@@ -177,77 +197,4 @@ func (s Spec) UsesSSH() bool { return !strings.HasPrefix(s.URL, "https://") }
 // Rights returns those of the source's token.
 func (s Spec) Rights() access.Rights {
 	return access.Rights{Role: access.Deployer, Stacks: []string{s.Stack}, Grants: s.Grants}
-}
-
-var invalidInBranch = regexp.MustCompile(`[[:cntrl:] ~^:?*\[\\]|\.\.|^[-/]|/$`)
-
-// Validate reports the first invalid field. Its errors do not quote a URL that may have a password.
-func (s Spec) Validate() error {
-	switch {
-	case s.Interval != 0 && (s.Interval < MinInterval || s.Interval > MaxInterval):
-		return fmt.Errorf("invalid interval %s: use %s to 24h", s.Interval, MinInterval)
-	case s.Branch != "" && (len(s.Branch) > maxTextBytes || invalidInBranch.MatchString(s.Branch)):
-		return fmt.Errorf("invalid branch %.80q: use the name of a branch, such as main", s.Branch)
-	case s.Chart == "" && len(s.Values) > 0:
-		return errors.New("values require a chart: add --chart, or remove --values")
-	case s.Chart != "" && (len(s.Files)+len(s.EnvFiles)+len(s.Profiles) > 0 || s.Prune):
-		return errors.New("a chart has no compose files, env files or profiles, and is always pruned: remove --chart or the others")
-	case slices.Contains(s.Grants, access.Engine):
-		return errors.New("the grant engine has no effect on a source, which builds nothing: remove it")
-	}
-	return cmp.Or(s.validateURL(), s.validateTrust(), s.validatePaths(), s.Rights().Validate())
-}
-
-var scpLikeURL = regexp.MustCompile(`^\w[\w.-]*@\w[\w.-]*:[^\s@]+$`)
-
-func (s Spec) validateURL() error {
-	const forms = "use https://HOST/PATH, ssh://USER@HOST/PATH or USER@HOST:PATH"
-	isSCPLike := scpLikeURL.MatchString(s.URL)
-	u, err := url.Parse(s.URL)
-	switch {
-	case len(s.URL) > maxTextBytes:
-		return fmt.Errorf("invalid URL: it has more than %d bytes", maxTextBytes)
-	case isSCPLike:
-		return nil
-	case err != nil || u.Hostname() == "" || u.RawQuery != "" || u.Fragment != "":
-		return errors.New("invalid URL: " + forms)
-	case u.Scheme != "https" && u.Scheme != "ssh":
-		return fmt.Errorf("invalid URL: with %.20s, anybody on the network could change what is deployed; %s", u.Scheme, forms)
-	}
-	if _, hasPassword := u.User.Password(); hasPassword || u.Scheme == "https" && u.User != nil {
-		return errors.New("invalid URL: it contains credentials; put TOKEN or USER:PASSWORD in a secret, and name that with --secret")
-	}
-	return nil
-}
-
-func (s Spec) validateTrust() error {
-	switch {
-	case max(len(s.KnownHosts), len(s.CACert)) > maxFileBytes:
-		return errors.New("the known hosts and the CA certificate have at most 64 KiB each: keep only those of the Git server")
-	case s.UsesSSH() && s.Secret == "":
-		return errors.New("SSH requires a key: store a deploy key with 'shoal secret create', and name it with --secret")
-	case s.UsesSSH() && strings.TrimSpace(s.KnownHosts) == "":
-		return errors.New("SSH requires the server's host key: save the output of 'ssh-keyscan HOST', check it, and pass it with --known-hosts")
-	case s.UsesSSH() && s.CACert != "":
-		return errors.New("a CA certificate has no effect with SSH: remove --ca-file")
-	case !s.UsesSSH() && s.KnownHosts != "":
-		return errors.New("known hosts have no effect with HTTPS: remove --known-hosts")
-	case s.CACert != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(s.CACert)):
-		return errors.New("invalid CA certificate: use a PEM file")
-	}
-	return nil
-}
-
-func (s Spec) validatePaths() error {
-	paths := slices.Concat(s.Files, s.EnvFiles, s.Values, []string{cmp.Or(s.Chart, ".")})
-	if len(paths)+len(s.Profiles) > access.MaxEntries || len(strings.Join(s.Profiles, "")) > maxTextBytes {
-		return fmt.Errorf("too many files and profiles: use at most %d", access.MaxEntries-1)
-	}
-	for _, name := range paths {
-		isPlain := len(name) <= maxTextBytes && !strings.ContainsAny(name, "\x00,\\") && path.Clean(name) != "-"
-		if !isPlain || !filepath.IsLocal(name) {
-			return fmt.Errorf("invalid path %.80q: use one that is relative to the root of the repository, such as deploy/compose.yaml", name)
-		}
-	}
-	return nil
 }

@@ -5,7 +5,10 @@ const (
 	// Socket leads to the API of the task's node, which mounts it. Requests need a token.
 	Socket = "/run/shoal-git.sock"
 
-	// The variables. Only the program of version 1.1.0 reads them, because it has no Socket.
+	// EnvGeneration is the Status.Generation whose secrets the task has. It is absent for 0.
+	EnvGeneration = "SHOAL_GIT_GENERATION"
+
+	// Further variables. Only the program of version 1.1.0 reads them, because it has no Socket.
 	EnvManagers = "SHOAL_GIT_MANAGERS" // their addresses, separated by commas
 	EnvRootCA   = "SHOAL_GIT_ROOT_CA"  // in PEM
 	EnvNodeIP   = "SHOAL_GIT_NODE_IP"

@@ -11,7 +11,7 @@ import (
 	"shoal/internal/lazyregexp"
 )
 
-// AuthService is a routed service whose 2xx response admits a request.
+// AuthService is a service whose 2xx response admits a request.
 type AuthService struct {
 	Service string
 	Port    uint16 `json:",omitempty"` // 0: that of its first route

@@ -146,6 +146,15 @@ func (r Route) Restricts() bool {
 	return r.Authenticates() || len(r.Allow) > 0 || r.Respond != 0 || len(r.Use) > 0
 }
 
+// IsRouter reports whether the route stands for a router of Traefik. Those of manifests have a priority only with IgnoreCase.
+func (r Route) IsRouter() bool { return r.Optional && r.Priority != 0 && !r.IgnoreCase }
+
+// GuardsSubdomains reports whether the route restricts the routers that it outranks on the hosts below its wildcard.
+func (r Route) GuardsSubdomains() bool {
+	r.Use = nil // active routes include those options
+	return r.IsRouter() && strings.HasPrefix(r.Host, "*.") && r.Restricts()
+}
+
 // Authenticates reports whether the route requires a login or a client certificate.
 func (r Route) Authenticates() bool {
 	return r.BasicAuth != "" || len(r.Users) > 0 || r.ForwardAuth.Service != "" || r.ClientCA != ""

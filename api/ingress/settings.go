@@ -31,6 +31,9 @@ type Settings struct {
 	// ACMERoots verify a private authority's API, in PEM.
 	ACMERoots string      `json:",omitempty"`
 	DNS       DNSSettings `json:",omitzero" level:"4"`
+
+	// TraefikOptIn reads only the labels of services that have traefik.enable=true, like Traefik's exposedByDefault=false.
+	TraefikOptIn bool `json:",omitempty" level:"5"`
 }
 
 // TraefikMode is how much of Traefik's labels is translated.

@@ -56,6 +56,13 @@ type StoredSettings struct {
 	RootCert string `json:",omitempty"`
 }
 
+// SettingsPlan is what other settings would change.
+type SettingsPlan struct {
+	// Added and Removed have routes by the names of their services.
+	Added, Removed map[string][]Route
+	Warnings       []string `json:",omitempty"`
+}
+
 // NodeProblems returns the problems of the proxies, each with its node.
 func (s Status) NodeProblems() (problems []string) {
 	if len(s.Routes) > 0 && len(s.Nodes) == 0 {

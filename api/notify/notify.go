@@ -38,12 +38,14 @@ const (
 	GitFailing         Kind = "git.failing"
 	ClearText          Kind = "network.unencrypted"
 
-	DeployRegressed  Kind = "deploy.regressed"
-	WaitOverdue      Kind = "wait.overdue"
-	OutOfMemory      Kind = "service.out_of_memory"
-	RouteDegraded    Kind = "route.degraded"
-	RouteUnprotected Kind = "route.unprotected"
-	TwoWriters       Kind = "volume.two_writers"
+	DeployRegressed   Kind = "deploy.regressed"
+	WaitOverdue       Kind = "wait.overdue"
+	OutOfMemory       Kind = "service.out_of_memory"
+	RouteDegraded     Kind = "route.degraded"
+	RouteUnprotected  Kind = "route.unprotected"
+	TwoWriters        Kind = "volume.two_writers"
+	AccessUnconfirmed Kind = "access.unconfirmed"
+	QuotaExceeded     Kind = "quota.exceeded"
 )
 
 // Severity says how urgent a problem is.

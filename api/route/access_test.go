@@ -11,9 +11,15 @@ import (
 
 func accessOperations() map[string]operation {
 	return map[string]operation{
-		"GET /whoami":              {id: "Whoami", summary: "Show the caller's name and rights", out: access.Identity{}},
-		"GET /tokens":              {id: "TokenList", summary: "List tokens and certificates that have a role", out: []access.Credential{}},
-		"POST /tokens":             {id: "TokenCreate", summary: "Create a token, or a certificate with a role", in: access.CreateRequest{}, out: access.CreateResponse{}, status: http.StatusCreated},
+		"GET /whoami":  {id: "Whoami", summary: "Show the caller's name and rights", out: access.Identity{}},
+		"GET /tokens":  {id: "TokenList", summary: "List tokens and certificates", out: []access.Credential{}},
+		"POST /tokens": {id: "TokenCreate", summary: "Create a token, or a certificate with a role", in: access.CreateRequest{}, out: access.CreateResponse{}, status: http.StatusCreated},
+		"DELETE /tokens": {id: "TokenDeleteByOwner", summary: "Revoke all that a person holds or has created", out: []string{}, params: params{
+			query("owner", openapi3.NewStringSchema(), "The person. Required."),
+		}},
+		"POST /tokens/{name}":      {id: "TokenUpdate", summary: "Give a token or certificate another owner", in: access.UpdateRequest{}},
+		"POST /token-confirmation": {id: "TokenConfirm", summary: "Confirm the credentials and login rules after a restore"},
+		"DELETE /login":            {id: "Logout", summary: "Revoke the caller's token if it is that of a login"},
 		"DELETE /tokens/{name}":    {id: "TokenDelete", summary: "Revoke a token or certificate"},
 		"GET /login":               {id: "LoginOptions", summary: "List the providers, without a credential", out: []access.LoginOption{}},
 		"POST /login/start":        {id: "LoginStart", summary: "Begin a login with a provider, without a credential", in: access.LoginStart{}, out: access.LoginPrompt{}},

@@ -13,8 +13,11 @@ func gitOperations() map[string]operation {
 		"GET /git-sources": {id: "GitSourceList", summary: "List Git sources", out: []gitspec.Source{}, params: params{
 			query("stack", openapi3.NewArraySchema().WithItems(openapi3.NewStringSchema()), "Stack names. Defaults to all stacks."),
 		}},
-		"POST /git-sources":               {id: "GitSourceCreate", summary: "Keep a stack at a branch", in: gitspec.Create{}, status: http.StatusCreated},
-		"GET /git-sources/{name}":         {id: "GitSourceInspect", summary: "Inspect the Git source of a stack", out: gitspec.Source{}},
+		"POST /git-sources": {id: "GitSourceCreate", summary: "Keep a stack at a branch", in: gitspec.Create{}, status: http.StatusCreated},
+		"GET /git-sources/{name}": {id: "GitSourceInspect", summary: "Inspect the Git source of a stack", out: gitspec.Source{}, params: params{
+			query("polled", openapi3.NewDateTimeSchema(), "The time of the last poll. Only the task of the source sends it."),
+		}},
+		"POST /git-sources/{name}":        {id: "GitSourceUpdate", summary: "Change a Git source", in: gitspec.Update{}, out: gitspec.Source{}},
 		"DELETE /git-sources/{name}":      {id: "GitSourceDelete", summary: "Remove a Git source, and keep its stack"},
 		"POST /git-sources/{name}/sync":   {id: "GitSourceSync", summary: "Have the newest commit deployed"},
 		"POST /git-sources/{name}/pause":  {id: "GitSourcePause", summary: "Pause a Git source"},

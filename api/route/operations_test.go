@@ -54,8 +54,9 @@ func operations() map[string]operation {
 		"POST /routes/{id}/maintenance":   {id: "HostMaintenanceStart", summary: "Make the routes of a host respond with 503", in: ingress.Maintenance{}},
 		"DELETE /routes/{id}/maintenance": {id: "HostMaintenanceEnd", summary: "End the maintenance of a host"},
 
-		"GET /route-settings":  {id: "RouteSettings", summary: "Get the settings for routes", out: ingress.StoredSettings{}},
-		"POST /route-settings": {id: "RouteSettingsUpdate", summary: "Replace the settings for routes", in: ingress.StoredSettings{}},
+		"GET /route-settings":       {id: "RouteSettings", summary: "Get the settings for routes", out: ingress.StoredSettings{}},
+		"POST /route-settings/plan": {id: "RouteSettingsPlan", summary: "Preview other settings for routes", in: ingress.StoredSettings{}, out: ingress.SettingsPlan{}},
+		"POST /route-settings":      {id: "RouteSettingsUpdate", summary: "Replace the settings for routes", in: ingress.StoredSettings{}},
 		"GET /why/{id}/connection": {
 			id: "WhyConnection", summary: "Explain whether a service or an address may connect to a service", out: api.Why{},
 			params: params{query("to", str, "SERVICE:PORT[/PROTOCOL] or ADDRESS:PORT[/PROTOCOL].")},
@@ -66,9 +67,11 @@ func operations() map[string]operation {
 		"GET /debug/trace":     {id: "DebugTrace", summary: "Record an execution trace", out: binary, params: params{seconds}},
 		"GET /debug/{profile}": {id: "DebugProfile", summary: "Get a Go profile, such as heap or goroutine", out: binary, params: params{seconds}},
 
-		"GET /features":      {id: "FeaturesInspect", summary: "Show the feature level and the managers' versions", out: api.Features{}},
-		"POST /features":     {id: "FeaturesFinalize", summary: "Finalize an upgrade", out: api.Features{}},
-		"POST /certificates": {id: "CertificateCreate", summary: "Sign a client certificate", in: api.ClientRequest{}, out: api.ClientResponse{}},
+		"GET /features":  {id: "FeaturesInspect", summary: "Show the feature level and the managers' versions", out: api.Features{}},
+		"POST /features": {id: "FeaturesFinalize", summary: "Finalize an upgrade", out: api.Features{}},
+		"POST /certificates": {id: "CertificateCreate", summary: "Sign a client certificate", in: api.ClientRequest{}, out: api.ClientResponse{}, params: params{
+			query("revocable", openapi3.NewBoolSchema(), "Store it as an admin's credential. Always true for a caller with a stored credential."),
+		}},
 		"GET /join-token/{role}": {id: "JoinTokenCreate", summary: "Create a temporary join token for a worker or manager", out: api.JoinToken{}, params: params{
 			query("expires", str, "Lifetime, such as 24h.").WithRequired(true),
 		}},

@@ -35,7 +35,7 @@ func TestTableInvariants(t *testing.T) {
 			t.Errorf("%s has the read-only verb %s", r.Pattern, r.Verb)
 		}
 	}
-	if want := []string{"GET /shoal/v1/login", "POST /shoal/v1/login/start", "POST /shoal/v1/login"}; !slices.Equal(logins, want) {
+	if want := []string{"DELETE /shoal/v1/login", "GET /shoal/v1/login", "POST /shoal/v1/login/start", "POST /shoal/v1/login"}; !slices.Equal(logins, want) {
 		t.Errorf("the routes of logins are %q, want %q", logins, want)
 	}
 }

@@ -64,6 +64,7 @@ func clusterRoutes() []Route {
 		{"POST /shoal/v1/routes/{id}/maintenance", Leader, Update, Services, deployers()},
 		{"DELETE /shoal/v1/routes/{id}/maintenance", Leader, Update, Services, deployers()},
 		{"GET /shoal/v1/route-settings", Leader, Get, Cluster, readers()},
+		{"POST /shoal/v1/route-settings/plan", Leader, Update, Cluster, admins()},
 		{"POST /shoal/v1/route-settings", Leader, Update, Cluster, admins()},
 		{"GET /events", Node, Watch, Events, readers()},
 		{"GET /nodes", Leader, List, Nodes, readers()},

@@ -153,6 +153,8 @@ type Stack struct {
 	Configs   []string `json:",omitempty"`
 	// FailureLogs belong to the failure in Message. Lists omit them, and a new leader has none.
 	FailureLogs *TaskLogs `json:",omitempty"`
+	// UsedBy has a sentence for each gate or fence of the stack that others need. Lists omit it.
+	UsedBy []string `json:",omitempty"`
 }
 
 // TaskLogs are the last lines of a task's output, without the values of its secrets.

@@ -35,6 +35,11 @@ components:
       type: object
     access.CreateRequest:
       properties:
+        Also:
+          items:
+            $ref: '#/components/schemas/access.Scope'
+          nullable: true
+          type: array
         CSR:
           format: byte
           nullable: true
@@ -45,6 +50,8 @@ components:
           nullable: true
           type: array
         Name:
+          type: string
+        Owner:
           type: string
         Role:
           type: string
@@ -60,6 +67,16 @@ components:
       type: object
     access.CreateResponse:
       properties:
+        Also:
+          items:
+            $ref: '#/components/schemas/access.Scope'
+          nullable: true
+          type: array
+        Ancestors:
+          items:
+            type: string
+          nullable: true
+          type: array
         Certificate:
           format: byte
           nullable: true
@@ -72,6 +89,8 @@ components:
         ExpiresAt:
           format: date-time
           type: string
+        GitSource:
+          type: string
         Grants:
           items:
             type: string
@@ -83,12 +102,24 @@ components:
           $ref: '#/components/schemas/access.Login'
         Name:
           type: string
+        Owner:
+          type: string
+        Parent:
+          type: string
+        Provider:
+          type: string
         Role:
           type: string
         RootCert:
           format: byte
           nullable: true
           type: string
+        Rules:
+          items:
+            format: int64
+            type: integer
+          nullable: true
+          type: array
         Stacks:
           items:
             type: string
@@ -101,6 +132,16 @@ components:
       type: object
     access.Credential:
       properties:
+        Also:
+          items:
+            $ref: '#/components/schemas/access.Scope'
+          nullable: true
+          type: array
+        Ancestors:
+          items:
+            type: string
+          nullable: true
+          type: array
         CreatedAt:
           format: date-time
           type: string
@@ -108,6 +149,8 @@ components:
           type: string
         ExpiresAt:
           format: date-time
+          type: string
+        GitSource:
           type: string
         Grants:
           items:
@@ -120,8 +163,20 @@ components:
           $ref: '#/components/schemas/access.Login'
         Name:
           type: string
+        Owner:
+          type: string
+        Parent:
+          type: string
+        Provider:
+          type: string
         Role:
           type: string
+        Rules:
+          items:
+            format: int64
+            type: integer
+          nullable: true
+          type: array
         Stacks:
           items:
             type: string
@@ -132,6 +187,11 @@ components:
       type: object
     access.Identity:
       properties:
+        Also:
+          items:
+            $ref: '#/components/schemas/access.Scope'
+          nullable: true
+          type: array
         ExpiresAt:
           format: date-time
           type: string
@@ -239,6 +299,8 @@ components:
           type: string
         Issuer:
           type: string
+        Match:
+          type: string
         Name:
           type: string
         Rules:
@@ -264,6 +326,8 @@ components:
           type: string
         Issuer:
           type: string
+        Match:
+          type: string
         Name:
           type: string
         Scopes:
@@ -280,6 +344,8 @@ components:
           type: string
         ClientSecret:
           type: string
+        Match:
+          type: string
         Scopes:
           items:
             type: string
@@ -288,6 +354,11 @@ components:
       type: object
     access.Rule:
       properties:
+        Also:
+          items:
+            $ref: '#/components/schemas/access.Scope'
+          nullable: true
+          type: array
         Claims:
           items:
             $ref: '#/components/schemas/access.Claim'
@@ -308,6 +379,26 @@ components:
             type: string
           nullable: true
           type: array
+      type: object
+    access.Scope:
+      properties:
+        Grants:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Role:
+          type: string
+        Stacks:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    access.UpdateRequest:
+      properties:
+        Owner:
+          type: string
       type: object
     api.AttachRequest:
       properties:
@@ -442,6 +533,8 @@ components:
         Certificate:
           format: byte
           nullable: true
+          type: string
+        Credential:
           type: string
         RootCert:
           format: byte
@@ -1855,6 +1948,8 @@ components:
           type: string
         Chart:
           type: string
+        DryRun:
+          type: boolean
         EnvFiles:
           items:
             type: string
@@ -1889,6 +1984,8 @@ components:
           type: string
         Stack:
           type: string
+        Tag:
+          type: string
         URL:
           type: string
         Values:
@@ -1905,6 +2002,16 @@ components:
           type: string
         Error:
           type: string
+        MissingImages:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Orphans:
+          items:
+            type: string
+          nullable: true
+          type: array
         Outcome:
           type: string
         Revision:
@@ -1932,6 +2039,8 @@ components:
           $ref: '#/components/schemas/gitspec.Failure'
         Pending:
           $ref: '#/components/schemas/gitspec.Deploy'
+        Plan:
+          type: string
         Sync:
           format: int64
           type: integer
@@ -1962,6 +2071,8 @@ components:
           type: string
         Deploy:
           $ref: '#/components/schemas/gitspec.Deploy'
+        DryRun:
+          type: boolean
         EnvFiles:
           items:
             type: string
@@ -1974,11 +2085,16 @@ components:
             type: string
           nullable: true
           type: array
+        Generation:
+          format: int64
+          type: integer
         Grants:
           items:
             type: string
           nullable: true
           type: array
+        HasAgeKey:
+          type: boolean
         Head:
           $ref: '#/components/schemas/gitspec.Commit'
         Interval:
@@ -1989,10 +2105,17 @@ components:
           type: string
         Live:
           $ref: '#/components/schemas/gitspec.Commit'
+        New:
+          type: boolean
         Paused:
           type: string
         Pending:
           $ref: '#/components/schemas/gitspec.Deploy'
+        Plan:
+          type: string
+        PolledAt:
+          format: date-time
+          type: string
         Profiles:
           items:
             type: string
@@ -2008,12 +2131,16 @@ components:
           type: string
         Stack:
           type: string
+        Strict:
+          type: boolean
         SyncsDone:
           format: int64
           type: integer
         SyncsRequested:
           format: int64
           type: integer
+        Tag:
+          type: string
         URL:
           type: string
         Values:
@@ -2023,6 +2150,63 @@ components:
           type: array
         WaitsFor:
           type: string
+      type: object
+    gitspec.Update:
+      properties:
+        AgeKey:
+          type: string
+        Branch:
+          type: string
+        CACert:
+          type: string
+        Chart:
+          type: string
+        EnvFiles:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Files:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Generation:
+          format: int64
+          type: integer
+        Grants:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Interval:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        KnownHosts:
+          type: string
+        Profiles:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Prune:
+          type: boolean
+        RegistrySecret:
+          type: string
+        Secret:
+          type: string
+        Stack:
+          type: string
+        Tag:
+          type: string
+        URL:
+          type: string
+        Values:
+          items:
+            type: string
+          nullable: true
+          type: array
       type: object
     go-units.Ulimit:
       properties:
@@ -2527,7 +2711,33 @@ components:
           type: boolean
         TraefikMode:
           type: string
+        TraefikOptIn:
+          type: boolean
         TrustedProxies:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    ingress.SettingsPlan:
+      properties:
+        Added:
+          additionalProperties:
+            items:
+              $ref: '#/components/schemas/ingress.Route'
+            nullable: true
+            type: array
+          nullable: true
+          type: object
+        Removed:
+          additionalProperties:
+            items:
+              $ref: '#/components/schemas/ingress.Route'
+            nullable: true
+            type: array
+          nullable: true
+          type: object
+        Warnings:
           items:
             type: string
           nullable: true
@@ -4179,6 +4389,11 @@ components:
         UpdatedAt:
           format: date-time
           type: string
+        UsedBy:
+          items:
+            type: string
+          nullable: true
+          type: array
       type: object
     stackspec.TaskLogs:
       properties:
@@ -6097,6 +6312,13 @@ paths:
   /shoal/v1/certificates:
     post:
       operationId: CertificateCreate
+      parameters:
+        - description: Store it as an admin's credential. Always true for a caller
+            with a stored credential.
+          in: query
+          name: revocable
+          schema:
+            type: boolean
       requestBody:
         content:
           application/json:
@@ -6608,6 +6830,13 @@ paths:
           required: true
           schema:
             type: string
+        - description: The time of the last poll. Only the task of the source sends
+            it.
+          in: query
+          name: polled
+          schema:
+            format: date-time
+            type: string
       responses:
         "200":
           content:
@@ -6628,6 +6857,38 @@ paths:
         - deployer
         - viewer
       x-verb: get
+    post:
+      operationId: GitSourceUpdate
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/gitspec.Update'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/gitspec.Source'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Change a Git source
+      tags:
+        - gitsources
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/git-sources/{name}/pause:
     post:
       operationId: GitSourcePause
@@ -7117,6 +7378,26 @@ paths:
         - viewer
       x-verb: get
   /shoal/v1/login:
+    delete:
+      operationId: Logout
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Revoke the caller's token if it is that of a login
+      tags:
+        - logins
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: delete
     get:
       operationId: LoginOptions
       responses:
@@ -8306,6 +8587,34 @@ paths:
         - client
         - manager
       x-verb: update
+  /shoal/v1/route-settings/plan:
+    post:
+      operationId: RouteSettingsPlan
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ingress.StoredSettings'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ingress.SettingsPlan'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Preview other settings for routes
+      tags:
+        - cluster
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/routes:
     get:
       operationId: RouteList
@@ -9149,7 +9458,51 @@ paths:
         - deployer
         - viewer
       x-verb: get
+  /shoal/v1/token-confirmation:
+    post:
+      operationId: TokenConfirm
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Confirm the credentials and login rules after a restore
+      tags:
+        - credentials
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/tokens:
+    delete:
+      operationId: TokenDeleteByOwner
+      parameters:
+        - description: The person. Required.
+          in: query
+          name: owner
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  type: string
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Revoke all that a person holds or has created
+      tags:
+        - credentials
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: delete
     get:
       operationId: TokenList
       responses:
@@ -9164,7 +9517,7 @@ paths:
           description: OK
         default:
           $ref: '#/components/responses/Error'
-      summary: List tokens and certificates that have a role
+      summary: List tokens and certificates
       tags:
         - credentials
       x-roles:
@@ -9219,6 +9572,33 @@ paths:
         - client
         - manager
       x-verb: delete
+    post:
+      operationId: TokenUpdate
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/access.UpdateRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Give a token or certificate another owner
+      tags:
+        - credentials
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/usage/nodes:
     get:
       operationId: NodeUsage

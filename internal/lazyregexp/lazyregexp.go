@@ -19,3 +19,8 @@ func New(pattern string) Regexp {
 
 // MatchString reports whether text contains a match.
 func (r Regexp) MatchString(text string) bool { return r.compiled().MatchString(text) }
+
+// FindStringSubmatch returns the first match and its groups, or nil.
+func (r Regexp) FindStringSubmatch(text string) []string {
+	return r.compiled().FindStringSubmatch(text)
+}

@@ -43,7 +43,7 @@ func ParseRule(text string, anySpelling bool) ([]Alternative, error) {
 var (
 	// A parenthesis in a quoted argument does not end the list.
 	hostMatcher = regexp.MustCompile(`(?i)\bhost(?:header)?\s*\(((?:\s*(?:"[^"]*"|\x60[^\x60]*\x60)\s*,)*[^)]*)`)
-	hostName    = regexp.MustCompile(`[\pL\d_.-]+`)
+	hostName    = regexp.MustCompile(`(\*\.)?[\pL\d_.-]+`)
 )
 
 // Hosts returns the arguments of all Host matchers in a rule, also in one that ParseRule refuses.

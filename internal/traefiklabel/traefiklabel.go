@@ -56,3 +56,13 @@ func Enabled(labels map[string]string) (enabled bool, warnings []string) {
 	}
 	return true, warnings
 }
+
+// OptsIn reports whether the labels have traefik.enable=true.
+func OptsIn(labels map[string]string) bool {
+	for key, value := range labels {
+		if strings.EqualFold(key, "traefik.enable") {
+			return IsTrue(value)
+		}
+	}
+	return false
+}

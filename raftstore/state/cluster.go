@@ -77,6 +77,8 @@ type Cluster struct {
 	// Rebuilding is set from a restore out of a repository until the lost volumes are restored.
 	// Meanwhile no backup schedule runs, and no lost volume is replaced by an empty one.
 	Rebuilding bool `json:",omitempty" level:"3"`
+	// ConfirmedEpoch is the last Era in which an admin has reviewed the credentials.
+	ConfirmedEpoch uint64 `json:",omitempty" level:"5"`
 }
 
 // Kind implements Object.

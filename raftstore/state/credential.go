@@ -14,11 +14,13 @@ const KindCredential Kind = "credential"
 // LevelCredentials is the feature level from which credentials are stored.
 const LevelCredentials = 2
 
+// LevelOwners is the feature level of Credential.Origin, Cluster.ConfirmedEpoch and access.Match.
+const LevelOwners = 5
+
 // LevelImageUpload is the level from which every leader checks the names of uploaded images.
 const LevelImageUpload = 3
 
-// Credential holds the rights of a token or certificate. It never changes, and
-// deleting it revokes the token or certificate.
+// Credential holds the rights of a token or certificate. Deleting it revokes the token or certificate.
 type Credential struct {
 	ID string
 	swarm.Meta
@@ -26,6 +28,8 @@ type Credential struct {
 	CreatedBy string
 	// Hash is the SHA-256 of a token's secret, in hexadecimal. A certificate has none.
 	Hash string `json:",omitempty"`
+	// Origin is zero for a Git source, for a login with one rule, and for a credential from before LevelOwners. Package lineage derives it then.
+	Origin access.Origin `json:",omitzero" level:"5"`
 }
 
 // Kind implements Object.

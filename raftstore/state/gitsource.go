@@ -14,6 +14,9 @@ const KindGitSource Kind = "gitsource"
 // LevelGitSources is the feature level from which stacks can be deployed from Git.
 const LevelGitSources = 4
 
+// LevelGitUpdates is the feature level from which sources can be changed, and all their tasks use gitspec.Socket.
+const LevelGitUpdates = 5
+
 // GitSource keeps a stack at a branch. A task reads the repository, and deploys with the token of CredentialID.
 type GitSource struct {
 	swarm.Meta
@@ -30,6 +33,10 @@ type GitSource struct {
 	PendingSync uint64 `json:",omitempty"`
 	// Confirmed means that the cluster has accepted a commit. Until then, a failure removes the source.
 	Confirmed bool `json:",omitempty"`
+	// These are the fields of gitspec.Source.
+	Strict bool   `json:",omitempty" level:"5"`
+	DryRun bool   `json:",omitempty" level:"5"`
+	Plan   string `json:",omitempty" level:"5"`
 }
 
 // Kind implements Object.
@@ -46,6 +53,16 @@ func gitSourceKind() kindSpec[*GitSource] {
 
 // GitSource returns the source of a stack, or nil.
 func (v *View) GitSource(stack string) *GitSource { return tableGet(v.tables.gitSources, stack) }
+
+// GitSourceOf returns the source whose token c is, or nil.
+func (v *View) GitSourceOf(c *Credential) *GitSource {
+	for _, stack := range c.Identity.Stacks {
+		if s := v.GitSource(stack); s != nil && s.CredentialID == c.ID {
+			return s
+		}
+	}
+	return nil
+}
 
 // GitSources yields all sources by the names of their stacks.
 func (v *View) GitSources() iter.Seq[*GitSource] { return tablePrefix(v.tables.gitSources, "") }

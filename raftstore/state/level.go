@@ -9,13 +9,14 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api"
 	"shoal/internal/jsonfield"
 )
 
 // Level is the highest feature level that this version of shoal understands. A
 // kind, field or meaning that the version before would read wrongly raises it,
 // and is written only while Cluster.FeatureLevel is as high; see Change.Needs.
-const Level = 5
+const Level = api.FeatureLevel
 
 // LevelCapabilities is the feature level from which Node.Capabilities are stored.
 const LevelCapabilities = 2

@@ -49,6 +49,7 @@ type tables struct {
 	knownBackups       *table[*KnownBackup]
 	failures           *table[*Failure]
 	verdicts           *table[*Verdict]
+	reservations       *table[*Reservation]
 	failureCounts      *table[*FailureCount]
 	destinations       *table[*Destination]
 	problems           *table[*Problem]
@@ -105,4 +106,5 @@ var kinds = []*kindInfo{
 	register(usedIDTokenKind(), func(t *tables) **table[*UsedIDToken] { return &t.usedIDTokens }),
 	register(gitSourceKind(), func(t *tables) **table[*GitSource] { return &t.gitSources }),
 	register(verdictKind(), func(t *tables) **table[*Verdict] { return &t.verdicts }),
+	register(reservationKind(), func(t *tables) **table[*Reservation] { return &t.reservations }),
 }

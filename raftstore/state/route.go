@@ -47,13 +47,16 @@ func (v *View) InMaintenance(host string) bool {
 // Routed reports whether s, which may be nil, has routes.
 func (s *Service) Routed() bool { return s != nil && len(s.ActiveRoutes) > 0 }
 
+// Proxied reports whether the proxies connect to the tasks of s, which may be nil.
+func (s *Service) Proxied() bool { return s != nil && len(s.ActiveRoutes)+len(s.AuthPorts) > 0 }
+
 // MissedPortCheck reports whether t is a new task that has not listened on the port of a route in time. It keeps running.
 func (t *Task) MissedPortCheck() bool {
 	return t.Desired <= taskstate.Complete && t.Status.State == taskstate.Starting && t.Status.Reason == taskstate.ReasonPortTimeout
 }
 
 // OnMesh reports whether every node must be able to reach the tasks.
-func (s *Service) OnMesh() bool { return s.Routed() || Publishes(&s.Spec) }
+func (s *Service) OnMesh() bool { return s.Proxied() || Publishes(&s.Spec) }
 
 // ServicesRouted yields the services that have routes.
 func (v *View) ServicesRouted() iter.Seq[*Service] { return v.ServicesOfHost("") }

@@ -88,6 +88,8 @@ type Service struct {
 	LostProtections []LostProtection `json:",omitempty" level:"5"`
 	// Supersedes is the ID of a service that left the stack's files when this one took over its volume.
 	Supersedes string `json:",omitempty" level:"5"`
+	// AuthPorts are those on which the forward_auth of any route asks it, and for which it has no route itself.
+	AuthPorts []uint16 `json:",omitempty" level:"5"`
 }
 
 // LostProtection says that a rollback has let more clients through. It names routes by their Match.

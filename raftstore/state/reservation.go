@@ -1,0 +1,38 @@
+package state
+
+import (
+	"iter"
+
+	"github.com/docker/docker/api/types/swarm"
+)
+
+// KindReservation is the kind of Reservation.
+const KindReservation Kind = "reservation"
+
+// LevelReferences is the feature level of Reservation and Service.AuthPorts.
+const LevelReferences = 5
+
+// Reservation keeps a name that a setting refers to for the stack that has last had an object of that name.
+type Reservation struct {
+	Name string // KIND/NAME
+	swarm.Meta
+	Stack string `json:",omitempty"`
+}
+
+// Kind implements Object.
+func (*Reservation) Kind() Kind { return KindReservation }
+
+// Key implements Object.
+func (r *Reservation) Key() string { return r.Name }
+
+func (r *Reservation) meta() *swarm.Meta { return &r.Meta }
+
+func reservationKind() kindSpec[*Reservation] {
+	return kindSpec[*Reservation]{level: LevelReferences, lowDisk: allowCreate}
+}
+
+// Reservation returns the reservation with this key, or nil.
+func (v *View) Reservation(key string) *Reservation { return tableGet(v.tables.reservations, key) }
+
+// Reservations yields all reservations.
+func (v *View) Reservations() iter.Seq[*Reservation] { return tablePrefix(v.tables.reservations, "") }
