@@ -19,6 +19,7 @@ func (a *API) addGitRoutes(add func(method, pattern string, h handler)) {
 	add("GET", gitspec.Path, reader(a, a.listGitSources))
 	add("POST", gitspec.Path, withBody(a.createGitSource))
 	add("GET", path, objectReader(a, gitsource.Find, a.inspectGitSource))
+	add("POST", path, withBody(a.updateGitSource))
 	add("DELETE", path, a.changer(gitsource.PlanRemoval))
 	add("POST", path+"/sync", a.changer(gitsource.PlanSync))
 	add("POST", path+"/pause", a.changer(gitsource.PlanPause))
@@ -27,8 +28,14 @@ func (a *API) addGitRoutes(add func(method, pattern string, h handler)) {
 }
 
 func (a *API) inspectGitSource(r *http.Request, v *state.View, s *state.GitSource) (gitspec.Source, error) {
-	a.config.GitContacts.Record(v, s, authz.CallerOf(r.Context()).Credential)
-	return a.config.GitContacts.Annotate(v, s, gitsource.Present(v, s)), nil
+	caller := authz.CallerOf(r.Context())
+	polledAt, _ := time.Parse(time.RFC3339, r.URL.Query().Get("polled")) // only the source's task sends it
+	a.config.GitContacts.Record(v, s, caller.Credential, polledAt)
+	out := a.config.GitContacts.Annotate(v, s, gitsource.Present(v, s))
+	if caller.Rights == nil { // it has the values of variables
+		out.Plan = s.Plan
+	}
+	return out, nil
 }
 
 func (a *API) listGitSources(v *state.View, r *http.Request) ([]gitspec.Source, error) {
@@ -59,6 +66,29 @@ func (a *API) createGitSource(w http.ResponseWriter, r *http.Request, request gi
 	})
 }
 
+func (a *API) updateGitSource(w http.ResponseWriter, r *http.Request, update gitspec.Update, body []byte) error {
+	update.Stack = pathRef(r)
+	if err := update.Validate(); err != nil {
+		return apierr.Invalid("%v", err)
+	}
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+		root, err := pki.ParseCert(v.Cluster().RootCert)
+		if err != nil {
+			return nil, outcome{}, err
+		}
+		changes, err := gitsource.PlanUpdate(v, update, pki.NewUserToken(root), authz.CallerOf(r.Context()).String(), time.Now().UTC())
+		if err != nil {
+			return nil, outcome{}, err
+		}
+		draft := state.NewDraft(v)
+		if err := draft.Add(changes); err != nil {
+			return nil, outcome{}, err
+		}
+		response, err := encode(gitsource.Present(draft.View(), draft.View().GitSource(update.Stack)))
+		return changes, outcome{http.StatusOK, response}, err
+	})
+}
+
 func (a *API) reportOnGitSource(w http.ResponseWriter, r *http.Request, report gitspec.Report, body []byte) error {
 	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
 		changes, err := gitsource.PlanReport(v, pathRef(r), authz.CallerOf(r.Context()).Credential, report, time.Now().UTC())
@@ -68,6 +98,6 @@ func (a *API) reportOnGitSource(w http.ResponseWriter, r *http.Request, report g
 
 // withAcceptance adds to the changes of a deploy what the Git source of its stack records of it.
 func withAcceptance(v *state.View, r *http.Request, changes []state.Change, revision uint64) ([]state.Change, error) {
-	accepted, err := gitsource.PlanAcceptance(v, r.PathValue("name"), authz.CallerOf(r.Context()).Credential, revision)
+	accepted, err := gitsource.PlanAcceptance(v, r.PathValue("name"), authz.CallerOf(r.Context()).Credential, revision, sentStack(r.Context()).Services)
 	return append(changes, accepted...), err
 }

@@ -111,7 +111,10 @@ func (a *API) writeRelease(w http.ResponseWriter, r *http.Request, body []byte, 
 		if err != nil {
 			return nil, outcome{}, err
 		}
-		changes, err := withAcceptance(v, r, p.Changes(), result.Operation.Revision)
+		changes := p.Changes()
+		if !o.Plan {
+			changes, err = withAcceptance(v, r, changes, result.Operation.Revision)
+		}
 		if err != nil {
 			return nil, outcome{}, err
 		}

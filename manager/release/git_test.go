@@ -43,5 +43,5 @@ func (c *cluster) push(d stackspec.Deploy) {
 	before := c.store.View()
 	var plan stackspec.Plan
 	c.ok(c.request(http.MethodPost, shopStack, d, &plan))
-	c.apply(gitsource.PlanAcceptance(before, "shop", source.CredentialID, plan.Revision))
+	c.apply(gitsource.PlanAcceptance(before, "shop", source.CredentialID, plan.Revision, d.Spec.Services))
 }

@@ -27,18 +27,20 @@ const (
 type Contacts struct {
 	mu           sync.Mutex
 	leadingSince time.Time
-	last         map[string]time.Time // by credential ID; nil unless this manager leads
+	last         map[string]contact // by credential ID; nil unless this manager leads
 }
+
+type contact struct{ at, polledAt time.Time }
 
 // Run keeps the records of one term.
 func (c *Contacts) Run(ctx context.Context) error {
-	c.reset(map[string]time.Time{})
+	c.reset(map[string]contact{})
 	defer c.reset(nil)
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-func (c *Contacts) reset(last map[string]time.Time) {
+func (c *Contacts) reset(last map[string]contact) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.leadingSince = time.Now()
@@ -46,7 +48,7 @@ func (c *Contacts) reset(last map[string]time.Time) {
 }
 
 // Record notes a request for a source, if it comes from its task.
-func (c *Contacts) Record(v *state.View, s *state.GitSource, credentialID string) {
+func (c *Contacts) Record(v *state.View, s *state.GitSource, credentialID string, polledAt time.Time) {
 	if c == nil || credentialID != s.CredentialID {
 		return
 	}
@@ -56,9 +58,18 @@ func (c *Contacts) Record(v *state.View, s *state.GitSource, credentialID string
 		return
 	}
 	if _, isKnown := c.last[credentialID]; !isKnown {
-		maps.DeleteFunc(c.last, func(id string, _ time.Time) bool { return v.Whole().Credential(id) == nil })
+		maps.DeleteFunc(c.last, func(id string, _ contact) bool { return v.Whole().Credential(id) == nil })
 	}
-	c.last[credentialID] = time.Now()
+	c.last[credentialID] = contact{at: time.Now(), polledAt: cmp.Or(polledAt, c.last[credentialID].polledAt)}
+}
+
+func (c *Contacts) polledAt(s *state.GitSource) time.Time {
+	if c == nil {
+		return time.Time{}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.last[s.CredentialID].polledAt
 }
 
 // Absence returns nil if the task of a source is in contact.
@@ -68,7 +79,7 @@ func (c *Contacts) Absence(v *state.View, s *state.GitSource) *gitspec.Absence {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	last := c.last[s.CredentialID]
+	last := c.last[s.CredentialID].at
 	if time.Since(last) < contactPeriod {
 		return nil
 	}
@@ -88,8 +99,9 @@ func (c *Contacts) Absence(v *state.View, s *state.GitSource) *gitspec.Absence {
 	return absence
 }
 
-// Annotate adds the absence of its task to a presented source.
+// Annotate adds the last poll and the absence of its task to a presented source.
 func (c *Contacts) Annotate(v *state.View, s *state.GitSource, out gitspec.Source) gitspec.Source {
+	out.PolledAt = c.polledAt(s)
 	out.Absence = c.Absence(v, s)
 	isOverdue := out.Absence != nil && out.Absence.Overdue
 	if isOverdue && FaultOf(v.Whole(), s) == nil {

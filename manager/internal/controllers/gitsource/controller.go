@@ -62,12 +62,10 @@ func plan(v *state.View, stack string, now time.Time) (result controller.Result,
 	if s == nil {
 		return result, nil
 	}
-	if failure := s.Status.Failure; !s.Confirmed && failure.Error != "" {
-		result.Due = failure.Since.Add(failedTrialTime)
-		if !now.Before(result.Due) {
-			changes, err := PlanRemoval(v, stack)
-			return controller.Result{Changes: changes}, err
-		}
+	result.Due = expiryOf(s)
+	if !result.Due.IsZero() && !now.Before(result.Due) {
+		changes, err := PlanRemoval(v, stack)
+		return controller.Result{Changes: changes}, err
 	}
 	result.Changes, err = edit(v, stack, func(s *state.GitSource) error {
 		observe(v, s)
@@ -78,6 +76,19 @@ func plan(v *state.View, stack string, now time.Time) (result controller.Result,
 	}
 	result.Changes, err = planService(v, s, serviceOf(v, s), now.UTC())
 	return result, err
+}
+
+// expiryOf returns when a source is removed whose "shoal git add" was interrupted, or zero.
+func expiryOf(s *state.GitSource) time.Time {
+	switch {
+	case !s.Confirmed && s.Status.Failure.Error != "":
+		return s.Status.Failure.Since.Add(failedTrialTime)
+	case s.Plan != "":
+		return s.UpdatedAt.Add(failedTrialTime)
+	case s.DryRun:
+		return s.CreatedAt.Add(gitspec.DeployTimeout)
+	}
+	return time.Time{}
 }
 
 // observe updates s, a copy.

@@ -74,6 +74,9 @@ func serviceSpec(v *state.View, s *state.GitSource) api.ServiceSpec {
 		Resources: &swarm.ResourceRequirements{Limits: &swarm.Limit{MemoryBytes: memoryBytes, Pids: 256}, Reservations: &swarm.Resources{NanoCPUs: 1e7}},
 		Placement: &swarm.Placement{Constraints: []string{"node.role == manager"}},
 	}
+	if container := spec.TaskTemplate.ContainerSpec; s.Status.Generation > 0 {
+		container.Env = append(container.Env, fmt.Sprint(gitspec.EnvGeneration, "=", s.Status.Generation))
+	}
 	if slices.ContainsFunc(managers, isLoopback) { // a cluster on one machine
 		spec.TaskTemplate.Networks = []swarm.NetworkAttachmentConfig{{Target: "host"}}
 	}
@@ -92,13 +95,13 @@ func secretReferences(v *state.View, s *state.GitSource) (references []*swarm.Se
 	add(tokenSecret(s), gitspec.TokenFile)
 	add(s.Spec.Secret, gitspec.CredentialFile)
 	add(s.Spec.RegistrySecret, gitspec.DockerDir+"/config.json")
-	if key := v.SecretByName(ageSecret(s)); key != nil && key.Spec.Labels[gitspec.Label] == s.Spec.Stack {
+	if ownSecret(v, s, ageSecret(s)) != nil {
 		add(ageSecret(s), gitspec.AgeKeyFile)
 	}
 	return references
 }
 
-// planService creates the service of a source, or updates old if the managers or the root CA have changed.
+// planService creates the service of a source, or updates old if the source, the managers or the root CA have changed.
 func planService(v *state.View, s *state.GitSource, old *state.Service, now time.Time) ([]state.Change, error) {
 	spec := serviceSpec(v, s)
 	if old != nil && old.Spec.Labels[digestLabel] == spec.Labels[digestLabel] {

@@ -12,14 +12,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/docker/docker/api/types/swarm"
-
-	"shoal/api/access"
 	"shoal/api/gitspec"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
 	"shoal/internal/pki"
-	"shoal/manager/control"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -41,15 +37,8 @@ func serviceName(stack string) string {
 	return "shoal-git-" + stack
 }
 
-func tokenSecret(s *state.GitSource) string { return s.ServiceName + "-token" }
-func ageSecret(s *state.GitSource) string   { return s.ServiceName + "-age-key" }
-
 func labelsOf(s *state.GitSource) map[string]string {
 	return map[string]string{gitspec.Label: s.Spec.Stack}
-}
-
-func newSecret(s *state.GitSource, name, text string) swarm.SecretSpec {
-	return swarm.SecretSpec{Annotations: swarm.Annotations{Name: name, Labels: labelsOf(s)}, Data: []byte(text)}
 }
 
 // PlanCreate adds a valid source with its token, its secrets and its service.
@@ -59,27 +48,26 @@ func PlanCreate(v *state.View, request gitspec.Create, token pki.UserToken, auth
 	}
 	s := &state.GitSource{Spec: request.Spec, ServiceName: serviceName(request.Stack), CredentialID: id.New(), Epoch: v.Cluster().Era}
 	s.Spec.Interval = cmp.Or(s.Spec.Interval, gitspec.DefaultInterval)
-	credential := &state.Credential{ID: s.CredentialID, Identity: access.Identity{Name: s.ServiceName, Rights: s.Spec.Rights()}, CreatedBy: author, Hash: token.Hash()}
-	changes, err := control.PlanCredential(v, credential, now)
+	s.Strict = v.HasLevel(state.LevelGitUpdates)
+	s.DryRun = request.DryRun
+	changes, err := planToken(v, s, token, author, now)
 	if err != nil {
 		return nil, err
 	}
-	secrets := []swarm.SecretSpec{newSecret(s, tokenSecret(s), token.Text())}
-	if request.AgeKey != "" {
-		secrets = append(secrets, newSecret(s, ageSecret(s), request.AgeKey))
+	key, err := planAgeKey(v, s, request.AgeKey)
+	if err != nil {
+		return nil, err
 	}
-	for _, secret := range secrets {
-		created, err := control.PlanValueCreate(query.SecretValue, v, &query.Value{ID: id.New(), Number: 1, Spec: secret})
-		if err != nil {
-			return nil, err
-		}
-		changes = append(changes, created...)
-	}
+	return withService(v, s, append(changes, key...), now)
+}
+
+// withService adds a source and its service to the changes of its token and its secrets.
+func withService(v *state.View, s *state.GitSource, changes []state.Change, now time.Time) ([]state.Change, error) {
 	draft := state.NewDraft(v)
 	if err := draft.Add(changes); err != nil {
 		return nil, err
 	}
-	service, err := planService(draft.View(), s, nil, now)
+	service, err := planService(draft.View(), s, serviceOf(v, s), now)
 	return slices.Concat(changes, service, []state.Change{state.Put(s)}), err
 }
 
@@ -89,18 +77,25 @@ func checkCreate(v *state.View, spec gitspec.Spec) error {
 	case !v.HasLevel(state.LevelGitSources):
 		return &state.LevelError{Kind: state.KindGitSource, Name: spec.Stack, Required: state.LevelGitSources, Current: v.Cluster().CurrentLevel()}
 	case v.GitSource(spec.Stack) != nil:
-		return apierr.Conflict(`stack %s already has a Git source: to replace it, run "shoal git rm %[1]s", which leaves the stack running`, spec.Stack)
+		return apierr.Conflict(`stack %s already has a Git source: change it with "shoal git update"`, spec.Stack)
 	case len(slices.Collect(v.GitSources())) >= gitspec.MaxSources:
 		return apierr.Conflict(`a cluster can have at most %d Git sources: remove one with "shoal git rm"`, gitspec.MaxSources)
 	case isRelease && spec.Chart == "":
 		return apierr.Conflict("stack %s belongs to a release: add --chart, or choose another name", spec.Stack)
 	}
+	if err := checkSecrets(v, spec); err != nil {
+		return err
+	}
+	return query.CheckStarted(v, spec.Stack)
+}
+
+func checkSecrets(v *state.View, spec gitspec.Spec) error {
 	for _, name := range []string{spec.Secret, spec.RegistrySecret} {
 		if name != "" && v.SecretByName(name) == nil {
 			return apierr.Invalid(`secret %.80q does not exist: give the name of one from "shoal secret create NAME FILE"`, name)
 		}
 	}
-	return query.CheckStarted(v, spec.Stack)
+	return nil
 }
 
 // PlanRemoval removes a source with all that it owns. Its stack stays.
@@ -167,7 +162,7 @@ func PauseForRemoval(v *state.View, stack string) []state.Change {
 func PlanResume(v *state.View, stack string) ([]state.Change, error) {
 	return edit(v, stack, func(s *state.GitSource) error {
 		if pauseOf(v, s) != "" && isRemoved(v, stack) {
-			s.Status = gitspec.Status{SyncsRequested: s.Status.SyncsRequested, SyncsDone: s.Status.SyncsDone}
+			s.Status = gitspec.Status{SyncsRequested: s.Status.SyncsRequested, SyncsDone: s.Status.SyncsDone, Generation: s.Status.Generation}
 		}
 		s.Paused = ""
 		s.Epoch = v.Cluster().Era
@@ -194,7 +189,11 @@ func (f *Fault) String() string { return f.Cause + "; an admin can run: " + f.Fi
 // FaultOf returns what an admin must repair, or nil. v must not be filtered.
 func FaultOf(v *state.View, s *state.GitSource) *Fault {
 	if v.Credential(s.CredentialID) == nil {
-		return &Fault{Cause: "the token of the Git source was revoked", Fix: "shoal git rm " + s.Spec.Stack + " # then add it again"}
+		fault := &Fault{Cause: "the token of the Git source was revoked", Fix: "shoal git update " + s.Spec.Stack + " # also deploys the newest commit"}
+		if !v.HasLevel(state.LevelGitUpdates) {
+			fault.Fix = "shoal git rm " + s.Spec.Stack + " # then add it again"
+		}
+		return fault
 	}
 	if service := serviceOf(v, s); service != nil && service.Replicas() == 0 {
 		return &Fault{Cause: "the service of the Git source has no replicas", Fix: "shoal service scale " + s.ServiceName + "=1"}

@@ -56,15 +56,15 @@ func TestAnAnnouncedCommitIsAcceptedOnce(t *testing.T) {
 		t.Errorf("a report with another token: %v", err)
 	}
 	s.apply(PlanReport(s.View(), "shop", s.token, announcement(), time.Now()))
-	s.apply(PlanAcceptance(s.View(), "shop", "another token", 1))
+	s.apply(PlanAcceptance(s.View(), "shop", "another token", 1, nil))
 	if d := s.source().Status.Deploy; d.Outcome != "" {
 		t.Errorf("a user's deploy is recorded as %+v", d)
 	}
-	s.apply(PlanAcceptance(s.View(), "shop", s.token, 2))
+	s.apply(PlanAcceptance(s.View(), "shop", s.token, 2, nil))
 	if d := s.source().Status.Deploy; d.Digest != "digest" || d.Revision != 2 {
 		t.Errorf("the deploy is recorded as %+v", d)
 	}
-	if _, err := PlanAcceptance(s.View(), "shop", s.token, 3); !errdefs.IsConflict(err) {
+	if _, err := PlanAcceptance(s.View(), "shop", s.token, 3, nil); !errdefs.IsConflict(err) {
 		t.Errorf("a second deploy of the commit: %v", err)
 	}
 }
@@ -79,7 +79,7 @@ func TestWhatFollowsAnAnnouncementPreventsItsDeploy(t *testing.T) {
 		s := newSite(t)
 		s.apply(PlanReport(s.View(), "shop", s.token, announcement(), time.Now()))
 		interfere(s)
-		if _, err := PlanAcceptance(s.View(), "shop", s.token, 1); !errdefs.IsConflict(err) {
+		if _, err := PlanAcceptance(s.View(), "shop", s.token, 1, nil); !errdefs.IsConflict(err) {
 			t.Errorf("after a %s: %v", name, err)
 		}
 	}
@@ -124,7 +124,7 @@ func TestARevokedTokenIsReported(t *testing.T) {
 func TestASourceWithoutATaskIsNotListedAsDeployed(t *testing.T) {
 	s := newSite(t)
 	s.apply(PlanReport(s.View(), "shop", s.token, announcement(), time.Now()))
-	s.apply(PlanAcceptance(s.View(), "shop", s.token, 1))
+	s.apply(PlanAcceptance(s.View(), "shop", s.token, 1, nil))
 	listed := func() string { return Summarize(s.View(), s.source()).Failure.Error }
 	if !strings.Contains(listed(), "shoal why shoal-git-shop") {
 		t.Errorf("without a task: %q", listed())

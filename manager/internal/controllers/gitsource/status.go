@@ -1,27 +1,14 @@
 package gitsource
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"shoal/api/appspec"
 	"shoal/api/gitspec"
 	"shoal/api/stackspec"
-	"shoal/internal/apierr"
-	"shoal/internal/lazyregexp"
-	"shoal/internal/plain"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
-)
-
-const (
-	maxSubjectBytes = 200
-	maxErrorBytes   = 2000
-	maxWarnings     = 20
-	maxWarningBytes = 500
 )
 
 func isRemoved(v *state.View, stack string) bool {
@@ -91,10 +78,26 @@ func Present(v *state.View, s *state.GitSource) gitspec.Source {
 	v = v.Whole()
 	out := gitspec.Source{Spec: s.Spec, Status: s.Status, Service: s.ServiceName, Paused: pauseOf(v, s), WaitsFor: waitsFor(v, s)}
 	out.AwaitsPromotion = unpromotedService(v, s.Spec.Stack) != ""
+	out.HasAgeKey = ownSecret(v, s, ageSecret(s)) != nil
+	out.New = !s.Confirmed
+	out.Strict = s.Strict
+	out.DryRun = s.DryRun
+	out.Deploy.Orphans = slices.DeleteFunc(slices.Clone(out.Deploy.Orphans), func(name string) bool {
+		return out.Deploy.Outcome != gitspec.Deployed || v.ServiceByName(name) == nil
+	})
+	if !awaitsImage(v, s) {
+		out.Deploy.MissingImages = nil
+	}
 	if fault := FaultOf(v, s); fault != nil {
 		out.Failure = gitspec.Failure{Error: fault.String()}
 	}
 	return out
+}
+
+// awaitsImage reports whether the last commit has failed, and is deployed again when one of its images arrives.
+func awaitsImage(v *state.View, s *state.GitSource) bool {
+	d := s.Status.Deploy
+	return d.Outcome == gitspec.Failed && len(d.MissingImages) > 0 && laterRevision(v, s) == 0
 }
 
 // Summarize is Present for lists. It adds the changes by hand, and reports a task that does not run.
@@ -152,83 +155,6 @@ func laterRevision(v *state.View, s *state.GitSource) (number uint64) {
 		}
 	}
 	return number
-}
-
-var commitHash = lazyregexp.New(`^[0-9a-f]{40,64}$`)
-
-func clean(c gitspec.Commit) gitspec.Commit {
-	if !commitHash.MatchString(c.Hash) {
-		return gitspec.Commit{}
-	}
-	return gitspec.Commit{Hash: c.Hash, Subject: plain.Line(c.Subject, maxSubjectBytes)}
-}
-
-// PlanReport stores what the task of a source has found.
-func PlanReport(v *state.View, stack, credentialID string, r gitspec.Report, now time.Time) ([]state.Change, error) {
-	return edit(v, stack, func(s *state.GitSource) error {
-		if credentialID != s.CredentialID {
-			return apierr.Denied("permission denied: only the task of a Git source reports on it")
-		}
-		status := &s.Status
-		sync := min(r.Sync, status.SyncsRequested)
-		status.Pending = gitspec.Deploy{}
-		switch {
-		case r.Failure.Error != "":
-			status.Failure = nextFailure(status.Failure, r.Failure, now)
-		case len(r.Warnings) > 0:
-			status.Deploy.Warnings = nil
-			for _, warning := range r.Warnings[:min(len(r.Warnings), maxWarnings)] {
-				status.Deploy.Warnings = append(status.Deploy.Warnings, plain.Line(strings.Join(strings.Fields(warning), " "), maxWarningBytes))
-			}
-		case clean(r.Unchanged).Hash != "":
-			status.Head = clean(r.Unchanged)
-			status.Failure = gitspec.Failure{}
-		case clean(r.Pending.Commit).Hash != "":
-			status.Pending = gitspec.Deploy{Commit: clean(r.Pending.Commit), Digest: plain.Line(r.Pending.Digest, maxSubjectBytes)}
-			s.PendingSync = sync
-			return checkActive(v, s)
-		default:
-			return apierr.Invalid("the report has neither a failure nor a commit")
-		}
-		status.SyncsDone = max(status.SyncsDone, sync)
-		return nil
-	})
-}
-
-// nextFailure keeps the start of a failure that lasts, so that it is one problem and not one for each attempt.
-func nextFailure(old, reported gitspec.Failure, now time.Time) gitspec.Failure {
-	lines := strings.FieldsFunc(reported.Error, func(r rune) bool { return r == '\n' })
-	next := gitspec.Failure{Commit: clean(reported.Commit), Error: cmp.Or(plain.Line(strings.Join(lines, "; "), maxErrorBytes), "unknown error"), Since: now}
-	isStillUnreadable := old.Error != "" && old.Commit.Hash == "" && next.Commit.Hash == ""
-	isSameCommit := old.Commit.Hash != "" && old.Commit.Hash == next.Commit.Hash
-	if isStillUnreadable || isSameCommit || old.Error == next.Error {
-		next.Since = old.Since
-	}
-	return next
-}
-
-// PlanAcceptance records a deploy in the change that accepts it, if the caller is the task of the stack's source.
-// So no commit is deployed twice, whatever happens to that task or to the leader.
-func PlanAcceptance(v *state.View, stack, credentialID string, revision uint64) ([]state.Change, error) {
-	if s := v.GitSource(stack); s == nil || s.CredentialID != credentialID {
-		return nil, nil
-	}
-	return edit(v, stack, func(s *state.GitSource) error {
-		status := &s.Status
-		if status.Pending.Commit.Hash == "" {
-			return apierr.Conflict("the Git source of stack %s has announced no commit", stack)
-		}
-		if reason := waitsFor(v, s); reason != "" {
-			return apierr.Conflict("the Git source of stack %s waits for %s", stack, reason)
-		}
-		status.Deploy = gitspec.Deploy{Commit: status.Pending.Commit, Digest: status.Pending.Digest, Revision: revision, Outcome: gitspec.Deploying}
-		status.Head = status.Pending.Commit
-		status.Pending = gitspec.Deploy{}
-		status.Failure = gitspec.Failure{}
-		status.SyncsDone = max(status.SyncsDone, s.PendingSync)
-		s.Confirmed = true
-		return checkActive(v, s)
-	})
 }
 
 // outcomeOf returns what has become of the accepted commit, and why it has failed.
