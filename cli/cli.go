@@ -95,16 +95,16 @@ func newShell(c Config) *command.Shell {
 	return s
 }
 
-// nested returns a function that runs a further command with the output of s, and with other credentials.
+// nested returns a function that runs a further command with other credentials.
 func nested(s *command.Shell) gitsync.RunCommand {
-	return func(ctx context.Context, config client.Config, args ...string) ([]string, error) {
+	return func(ctx context.Context, config client.Config, out io.Writer, args ...string) ([]string, error) {
 		getenv := func(name string) string {
 			if name == "SHOAL_TOKEN" {
 				return config.Token
 			}
 			return s.Getenv(name)
 		}
-		inner := newShell(Config{Stdin: strings.NewReader(""), Stdout: s.Out, Stderr: s.Err, Version: s.Version, Getenv: getenv, Dial: s.Dial})
+		inner := newShell(Config{Stdin: strings.NewReader(""), Stdout: out, Stderr: s.Err, Version: s.Version, Getenv: getenv, Dial: s.Dial})
 		defer inner.Close()
 		err := execute(ctx, inner, append([]string{"--host", config.Host}, args...))
 		return inner.Warnings(), err

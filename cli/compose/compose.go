@@ -20,6 +20,7 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/cli/build"
+	"shoal/cli/internal/gap"
 )
 
 // Options say which files are read, and with what.
@@ -57,6 +58,8 @@ type Project struct {
 	Warnings []string
 	// External are names that must exist in the cluster already.
 	External External
+	// Gaps are for Git sources.
+	Gaps gap.List `json:"-"`
 
 	origin   *origin
 	envFiles []string
@@ -136,7 +139,10 @@ func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 	if err := cmp.Or(c.expanded.err(), s.report.err()); err != nil {
 		return nil, err
 	}
-	return &Project{Name: name, Spec: spec, Context: cluster, Builds: c.builds, Warnings: s.report.warnings(), External: c.external.sorted(), origin: s.origin, paths: c.paths()}, nil
+	return &Project{
+		Name: name, Spec: spec, Context: cluster, Builds: c.builds, Warnings: s.report.warnings(), External: c.external.sorted(),
+		Gaps: c.gaps(), origin: s.origin, paths: c.paths(),
+	}, nil
 }
 
 // projectName is the variable that files can ask the stack's name of.

@@ -43,7 +43,8 @@ type document struct {
 	node    *yaml.Node // of a rendered document: the content, with its original line numbers
 }
 
-func gather(o Options) (*input, error) {
+// begin reads the variables that can choose the files. It also returns the files of those.
+func (o Options) begin() (_ *input, early []string, _ error) {
 	in := &input{env: types.NewMapping(o.Env), decrypt: o.Decrypt, namedEnv: o.EnvFiles}
 	if o.Stack != "" {
 		in.env[projectName] = o.Stack
@@ -52,6 +53,11 @@ func gather(o Options) (*input, error) {
 	if err == nil && len(early) > 0 {
 		err = in.readEnv(early)
 	}
+	return in, early, err
+}
+
+func gather(o Options) (*input, error) {
+	in, early, err := o.begin()
 	if err != nil {
 		return nil, err
 	}
@@ -91,6 +97,16 @@ func (o Options) earlyEnvFiles(env types.Mapping) ([]string, error) {
 		return []string{name}, err
 	}
 	return nil, err
+}
+
+// Names returns the files that Load starts with, and whether COMPOSE_FILE has named them.
+func Names(o Options) (names []string, byVariable bool, _ error) {
+	in, _, err := o.begin()
+	if err != nil {
+		return nil, false, err
+	}
+	names, err = o.names(in.env)
+	return names, in.env["COMPOSE_FILE"] != "", err
 }
 
 // names are the files that are meant.

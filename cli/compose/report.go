@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"shoal/cli/internal/gap"
 	"shoal/cli/internal/problem"
 )
 
@@ -34,7 +35,10 @@ func (f finding) String() string {
 }
 
 // report gathers what is wrong, and what is only to be told.
-type report struct{ problems, notes, unset []finding }
+type report struct {
+	problems, notes, unset []finding
+	gaps                   gap.List
+}
 
 func (r *report) err() error {
 	for i, f := range r.problems { // an unset variable is often why

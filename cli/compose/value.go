@@ -230,8 +230,12 @@ func (r *reader) fill(n *yaml.Node, p path, text string) string {
 	out, err := template.SubstituteWithOptions(text, func(name string) (string, bool) {
 		r.in.dependOn(name)
 		v, ok := r.env[name]
-		if !ok && regexp.MustCompile(`(^|[^$])\$(\{`+name+`\}|`+name+`([^A-Za-z0-9_]|$))`).MatchString(text) && !r.source.extended {
+		lacksDefault := !ok && regexp.MustCompile(`(^|[^$])\$(\{`+name+`\}|`+name+`([^A-Za-z0-9_]|$))`).MatchString(text)
+		if lacksDefault && !r.source.extended {
 			r.unset(n, p, name)
+		}
+		if !ok {
+			r.recordUnset(n, p, name, !lacksDefault)
 		}
 		if filled += len(v); filled > maxFilled {
 			return "", true

@@ -1,4 +1,4 @@
-// Package gitsync is the program of a Git source's task. It follows a branch, and deploys its commits with the
+// Package gitsync is the program of a Git source's task. It follows a branch or a tag, and deploys its commits with the
 // ordinary commands and the source's token.
 //
 // The task keeps nothing: the cluster records what was deployed. Each poll runs in a process of its own, so that
@@ -13,6 +13,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
+	"time"
 
 	"shoal/api/client"
 	"shoal/api/gitspec"
@@ -25,6 +27,8 @@ type Task struct {
 	Version string // of this program
 	WorkDir string
 	Log     io.Writer
+	// Generation is that of the source whose secrets the task has.
+	Generation uint64
 }
 
 // FromEnvironment returns the task that this process runs in.
@@ -33,6 +37,7 @@ func FromEnvironment(stack, version string, log io.Writer) (Task, error) {
 		return Task{}, errors.New("this command runs only in the task of a Git source: use 'shoal git add'")
 	}
 	t := Task{Stack: stack, Version: version, WorkDir: gitspec.WorkDir, Log: log}
+	t.Generation, _ = strconv.ParseUint(os.Getenv(gitspec.EnvGeneration), 10, 64) // 0 if it is not set
 	return t, os.MkdirAll(t.privateDir(), 0o700)
 }
 
@@ -65,10 +70,21 @@ func (t Task) connect() (*client.Client, error) {
 
 func (t Task) report(ctx context.Context, api *client.Client, r gitspec.Report) error {
 	_, err := client.RetryOutage(ctx, progress.PollPatience, func(ctx context.Context) (struct{}, error) {
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
 		return struct{}{}, api.ReportOnGitSource(ctx, t.Stack, r)
 	})
 	return err
 }
 
-// isReady reports whether a source may deploy now.
-func isReady(s gitspec.Source) bool { return s.Paused == "" && s.WaitsFor == "" }
+// readSource passes on the time of the last poll, unless that is zero.
+func (t Task) readSource(ctx context.Context, api *client.Client, polledAt time.Time) (gitspec.Source, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return api.GitSourceHeartbeat(ctx, t.Stack, polledAt)
+}
+
+// isReady reports whether this task may deploy now. After an update of the source, it leaves that to its replacement.
+func (t Task) isReady(s gitspec.Source) bool {
+	return s.Paused == "" && s.WaitsFor == "" && s.Generation == t.Generation
+}

@@ -18,7 +18,7 @@ const (
 	statusEvery = 2 * time.Second
 	// retryEvery is how often a commit is tried again that the cluster has not accepted. A secret may have been missing.
 	retryEvery = 5 * time.Minute
-	// pollTimeout is above the times for listing, cloning and sending a commit.
+	// pollTimeout is above the times for listing, fetching and sending a commit with its dependencies.
 	pollTimeout = 10 * time.Minute
 	callTimeout = 20 * time.Second
 	// reconnectTime is how long the socket may be dead. After a downgrade to 1.1.0, no daemon replaces it.
@@ -29,7 +29,7 @@ const (
 const CodeDeferred = 75
 
 // PollProcess returns the process that calls Poll.
-type PollProcess func(ctx context.Context, retries bool) *exec.Cmd
+type PollProcess func(ctx context.Context, round Round) *exec.Cmd
 
 // watcher decides when to poll.
 type watcher struct {
@@ -38,7 +38,7 @@ type watcher struct {
 	process PollProcess
 
 	polledAt, retriedAt time.Time
-	connectedAt         time.Time
+	dueAt, connectedAt  time.Time
 	lastError           string
 }
 
@@ -83,14 +83,8 @@ func (w *watcher) nodeVersion(ctx context.Context) string {
 // keepContact asks for the source until ctx ends, so that the leader can tell a slow poll from a task that is stuck.
 func (w *watcher) keepContact(ctx context.Context) {
 	for backoff.Pause(ctx, statusEvery) == nil {
-		_, _ = w.readSource(ctx) // the next step logs a failure that lasts
+		_, _ = w.readSource(ctx, w.api, w.polledAt) // the next step logs a failure that lasts
 	}
-}
-
-func (w *watcher) readSource(ctx context.Context) (gitspec.Source, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	return w.api.InspectGitSource(ctx, w.Stack)
 }
 
 func (w *watcher) logChange(err error) {
@@ -105,15 +99,15 @@ func (w *watcher) logChange(err error) {
 }
 
 func (w *watcher) step(ctx context.Context) error {
-	source, err := w.readSource(ctx)
+	source, err := w.readSource(ctx, w.api, w.polledAt)
 	if err != nil {
 		return fmt.Errorf("cannot read the source from the managers: %w", err)
 	}
-	if !isReady(source) {
-		w.polledAt = time.Time{} // the newest commit follows at once
+	if !w.isReady(source) {
+		w.dueAt = time.Time{} // the newest commit follows at once
 		return nil
 	}
-	if source.SyncsRequested == source.SyncsDone && time.Since(w.polledAt) < source.Interval {
+	if source.SyncsRequested == source.SyncsDone && time.Now().Before(w.dueAt) {
 		return nil
 	}
 	return w.poll(ctx, source)
@@ -124,13 +118,14 @@ func (w *watcher) poll(ctx context.Context, source gitspec.Source) error {
 	polling, cancel := context.WithTimeout(ctx, pollTimeout)
 	var contact sync.WaitGroup
 	contact.Go(func() { w.keepContact(polling) })
-	err := w.process(polling, retries).Run()
+	err := w.process(polling, Round{Retries: retries, IsFirst: w.polledAt.IsZero()}).Run()
 	cancel()
 	contact.Wait()
 	if exit, hasExited := errors.AsType[*exec.ExitError](err); hasExited && exit.ExitCode() == CodeDeferred || ctx.Err() != nil {
 		return nil
 	}
 	w.polledAt = time.Now()
+	w.dueAt = w.polledAt.Add(source.Interval)
 	if retries {
 		w.retriedAt = w.polledAt
 	}

@@ -8,6 +8,7 @@ import (
 	"shoal/api/client"
 	"shoal/api/gitspec"
 	"shoal/cli/command"
+	"shoal/cli/format"
 	"shoal/cli/progress"
 )
 
@@ -45,7 +46,7 @@ func await(ctx context.Context, s *command.Shell, api *client.Client, w progress
 	left := progress.Abandoned(ctx, fmt.Errorf("stopped waiting for stack %s; see 'shoal git ls'", name))
 	err := progress.Watch(ctx, w.Timeout, progress.Display(s, w.Quiet), look, left)
 	if last.SyncsDone >= request && last.Failure.Error == "" {
-		s.Warn(last.Deploy.Warnings)
+		s.Warn(format.GitSourceWarnings(last))
 	}
 	return last, err
 }
@@ -66,6 +67,9 @@ func outcomeOf(source gitspec.Source, request uint64) (o progress.Outcome) {
 	switch failure := source.Failure; {
 	case source.Paused != "":
 		o.Err = fmt.Errorf("the source of stack %s was paused (%s)", source.Stack, source.Paused)
+	case source.Plan != "":
+		o.Done = true
+		status = "dry run; nothing is deployed"
 	case isHandled && failure.Commit.Hash != "":
 		o.Err = fmt.Errorf("commit %s was not deployed: %s", failure.Commit.Short(), failure.Error)
 	case isHandled && failure.Error != "", source.Absence != nil && source.Absence.Overdue:

@@ -1,0 +1,33 @@
+// Package gap describes what compose files expect from the machine that reads them, and have not found there.
+// A user gets at most a warning. A Git source, whose warnings nobody reads, decides by these types.
+package gap
+
+// List has the gaps of one project.
+type List struct {
+	Variables []Variable
+	Mounts    []Mount
+}
+
+// Variable is a use of one that is not set.
+type Variable struct {
+	Name  string
+	Place string // file, line and key, as the start of a message
+	// Optional means that the files have a default, or may not use the place.
+	Optional bool
+	// Service is a name in the cluster, or "" if any service may use the place. Key is below it, such as "image".
+	Service, Key string
+	// Entry is the name of the container's variable, if Key is "environment".
+	Entry string
+}
+
+// Mount is a bind mount that is not shipped, and whose path depends on where the files are read.
+type Mount struct {
+	Place          string
+	Service        string
+	Source, Target string
+	ReadOnly       bool
+	// Created means that nodes create it as an empty directory.
+	Created bool
+	// Unshipped is why a read-only source that exists is not shipped, or nil.
+	Unshipped error
+}

@@ -1,0 +1,71 @@
+package gitsync
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"shoal/api/gitspec"
+)
+
+func (p *poll) unchanged(ctx context.Context, commit gitspec.Commit) error {
+	known := p.source.Deploy.Warnings
+	if added := slices.DeleteFunc(p.warnings, func(warning string) bool { return slices.Contains(known, warning) }); len(added) > 0 {
+		if err := p.report(ctx, p.api, gitspec.Report{Warnings: append(added, known...)}); err != nil {
+			return err
+		}
+	}
+	if commit.Hash == p.source.Head.Hash && p.source.Failure.Error == "" && !p.isRequested() {
+		return nil
+	}
+	p.logf("commit %s changes no file that is deployed", commit.Short())
+	return p.report(ctx, p.api, gitspec.Report{Sync: p.source.SyncsRequested, Unchanged: commit})
+}
+
+// relative gives the paths in a message as users know them.
+func (p *poll) relative(message string) string {
+	return strings.NewReplacer(p.checkoutDir()+"/", "", p.checkoutDir(), "the repository").Replace(message)
+}
+
+// describe adds why a file that an error names cannot be read.
+func (p *poll) describe(err error) string {
+	if errors.As(err, new(hostPathError)) {
+		return err.Error()
+	}
+	message := p.relative(err.Error())
+	for _, name := range p.omitted {
+		if strings.Contains(message, filepath.Base(name)) {
+			return fmt.Sprintf("%s; a source leaves out %s, like every file above %d MiB and the largest parts of a commit above %d MiB",
+				message, name, maxFileBytes>>20, gitspec.MaxCheckoutBytes>>20)
+		}
+	}
+	return message
+}
+
+// fail reports why a commit, which is zero if there is none, was not deployed.
+func (p *poll) fail(ctx context.Context, commit gitspec.Commit, cause error) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	message := p.describe(cause)
+	p.logf("%s", strings.TrimPrefix(commit.Short()+": "+message, ": "))
+	known := p.source.Failure
+	isKnownOutage := commit.Hash == "" && known.Commit.Hash == "" && gist(known.Error) == gist(message)
+	if isKnownOutage && !p.isRequested() {
+		return nil // each report is a write
+	}
+	return p.report(ctx, p.api, gitspec.Report{Sync: p.source.SyncsRequested, Failure: gitspec.Failure{Commit: commit, Error: message}})
+}
+
+var word = regexp.MustCompile(`\w+([.:-]\w+)*`)
+
+// gist returns the words of an error without the addresses, times and IDs that differ in each attempt.
+func gist(message string) string {
+	const statusDigits = 3
+	varies := func(word string) bool { return len(word) > statusDigits && strings.ContainsAny(word, "0123456789") }
+	return strings.Join(slices.DeleteFunc(word.FindAllString(message, -1), varies), " ")
+}

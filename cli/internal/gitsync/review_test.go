@@ -1,0 +1,213 @@
+package gitsync
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/client"
+	"shoal/api/gitspec"
+	"shoal/cli/compose"
+	"shoal/internal/wire"
+)
+
+type files map[string]string
+
+func (f files) write(t *testing.T, dir string) {
+	t.Helper()
+	for name, content := range f {
+		path := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(content), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// situation is a commit, and the stack that runs when it arrives.
+type situation struct {
+	// keys are those of the service db, and rest is the remainder of its compose file.
+	keys, rest string
+	committed  files
+	// local are further files with which the same commit was deployed by hand, from another directory. nil: nothing runs.
+	local files
+	// isLater means that the source has deployed before, and isOld that version 1.1.0 has added it.
+	isLater, isOld bool
+	chart          string
+}
+
+func (s situation) write(t *testing.T, dir string) {
+	t.Helper()
+	files{"compose.yaml": "services:\n  db: {image: \"box:${TAG:-1}\", " + s.keys + "}\n" + s.rest}.write(t, dir)
+	s.committed.write(t, dir)
+}
+
+func (s situation) cluster(t *testing.T) *client.Client {
+	t.Helper()
+	var running []swarm.Service
+	if s.local != nil {
+		laptop := filepath.Join(t.TempDir(), "laptop")
+		s.write(t, laptop)
+		s.local.write(t, laptop)
+		project, err := compose.Load(t.Context(), compose.Options{Stack: "shop", Dir: laptop})
+		if err != nil {
+			t.Fatal(err)
+		}
+		running = append(running, swarm.Service{Spec: project.Spec.Services[0].ServiceSpec})
+	}
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "/releases/") {
+			http.NotFound(w, r)
+			return
+		}
+		wire.WriteJSON(w, running)
+	}))
+	t.Cleanup(web.Close)
+	api, err := client.New(client.Config{Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", web.Listener.Addr().String())
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return api
+}
+
+// read does what a poll does between its checkout and its deploy. It returns the error, or "accepted" with the files and the warnings.
+func (s situation) read(t *testing.T) (outcome, digest string) {
+	t.Helper()
+	p := &poll{Task: Task{Stack: "shop", WorkDir: t.TempDir()}, api: s.cluster(t)}
+	p.source = gitspec.Source{Spec: gitspec.Spec{Stack: "shop", Chart: s.chart}, New: !s.isLater && !s.isOld, Strict: !s.isOld}
+	s.write(t, p.checkoutDir())
+	t.Chdir(p.checkoutDir())
+	err := p.chooseFiles()
+	if err == nil {
+		digest, err = p.digest(t.Context())
+	}
+	if err == nil && p.compare != nil {
+		err = p.compare(t.Context())
+	}
+	if err != nil {
+		return p.describe(err), ""
+	}
+	return fmt.Sprint("accepted ", p.source.Files, p.warnings), digest
+}
+
+func expect(t *testing.T, cases map[string][]situation) {
+	t.Helper()
+	for want, situations := range cases {
+		for _, s := range situations {
+			if got, _ := s.read(t); !regexp.MustCompile(want).MatchString(got) || strings.Contains(got, "hunter2") {
+				t.Errorf("%.80v:\n got %s\nwant %s", s, got, want)
+			}
+		}
+	}
+}
+
+func TestNoVariableLosesItsValue(t *testing.T) {
+	env := files{".env": "DB_PASSWORD=hunter2"}
+	const required, optional = `environment: {A: "${DB_PASSWORD}"}`, `environment: ["A=${DB_PASSWORD:-test}"]`
+	expect(t, map[string][]situation{
+		"^compose.yaml:2: .*DB_PASSWORD is not set: .*age": {{keys: required, local: env}, {keys: required}, {keys: required, isLater: true}},
+		"is not set, so service shop_db would lose": {
+			{keys: optional, local: env},
+			{keys: required, local: env, isOld: true},
+			{keys: `environment: {A: "${DB_PASSWORD:-}"}`, local: env, isLater: true},
+			{keys: `command: "run ${DB_PASSWORD:-}"`, local: env},
+			{keys: "extends: {file: base.yaml, service: base}", committed: files{"base.yaml": "services: {base: {" + optional + "}}"}, local: env},
+			{committed: files{"compose.yaml": "x-app: &app {" + optional + "}\nservices: {db: {<<: *app, image: box}}"}, local: env},
+			{local: files{".env": "TAG=2"}},
+		},
+		"would lose the value of DB_PASSWORD": {
+			{keys: "environment: [DB_PASSWORD]", local: env, isLater: true},
+			{keys: "env_file: [{path: .env, required: false}]", local: env},
+			{local: files{"compose.override.yaml": "services: {db: {environment: [DB_PASSWORD=hunter2]}}"}},
+		},
+		"^accepted": {
+			{keys: required, committed: env, local: files{}},
+			{keys: required, local: files{}, isOld: true},
+			{keys: optional, local: files{}},
+			{keys: optional, local: env, isLater: true},
+			{keys: `command: "echo $$DB_PASSWORD", build: {context: ., args: ["A=$DB_PASSWORD"]}`},
+			{rest: "  debug: {image: box, profiles: [debug], " + required + "}"},
+		},
+	})
+}
+
+func TestNoMountLosesItsFiles(t *testing.T) {
+	const data = `volumes: ["./data:/data"]`
+	conf := files{"app.conf": "text"}
+	expect(t, map[string][]situation{
+		"^compose.yaml:2: .*from /.*/laptop/data to /.*/shop/data": {{keys: data, local: files{}}, {keys: data, local: files{}, isOld: true}},
+		"no longer mount /srv/data at /data":                       {{local: files{"compose.override.yaml": `services: {db: {volumes: ["/srv/data:/data"]}}`}}},
+		": app.conf is writable.*add :ro":                          {{keys: `volumes: ["./app.conf:/app.conf"]`, committed: conf}},
+		": site is not in the commit":                              {{keys: `volumes: ["./site:/site:ro"]`}},
+		": site cannot be shipped.*500 KiB":                        {{keys: `volumes: ["./site:/site:ro"]`, committed: files{"site/a": strings.Repeat("a", 700<<10)}}},
+		"^accepted": {
+			{keys: data},
+			{keys: `volumes: ["/srv/data:/data"]`, local: files{}},
+			{keys: `volumes: ["./app.conf:/app.conf:ro"]`, committed: conf, local: files{}},
+		},
+	})
+}
+
+func TestOverrideFiles(t *testing.T) {
+	override := files{"compose.override.yaml": `services: {db: {ports: ["15432:5432"]}}`}
+	expect(t, map[string][]situation{
+		`^accepted \[compose.yaml\] \[compose.override.yaml is not read`: {{committed: override}},
+		`^accepted \[\] \[compose.override.yaml is deployed too`:         {{committed: override, isOld: true}},
+		"COMPOSE_FILE names a.yaml.*-c":                                  {{committed: files{".env": "COMPOSE_FILE=a.yaml"}}},
+	})
+}
+
+// withChart returns a chart whose dependency reads one of its files.
+func withChart(name, content string) situation {
+	return situation{chart: "app", committed: files{
+		"app/Chart.yaml":       `{apiVersion: v2, name: app, version: 1.0.0, dependencies: [{name: lib, version: 1.x, repository: "file://../lib"}]}`,
+		"lib/Chart.yaml":       "{apiVersion: v2, name: lib, version: 1.0.0}",
+		"lib/templates/a.yaml": `configs: {a: {content: {{ .Files.Get "read" | quote }} } }`,
+		name:                   content,
+	}}
+}
+
+func TestNothingIsDeployedInThePlaceOfAFile(t *testing.T) {
+	const ciphertext = "-----BEGIN AGE ENCRYPTED FILE-----\n"
+	secret := func(content string, isOld bool) situation {
+		return situation{keys: "secrets: [pw]", rest: "secrets: {pw: {file: pw.age}}", committed: files{"pw.age": content}, isOld: isOld}
+	}
+	expect(t, map[string][]situation{
+		"as ciphertext.*--age-key": {
+			secret(ciphertext, false), secret("age-encryption.org/v1\n-> X25519", false), withChart("lib/read", ciphertext),
+			{keys: `volumes: ["./pw.age:/pw:ro"]`, committed: files{"pw.age": ciphertext}},
+		},
+		"git-crypt": {secret(gitCryptHeader, false), withChart("lib/read", gitCryptHeader)},
+		"Git LFS":   {secret(lfsPointer, false), withChart("lib/read", lfsPointer), withChart("lib/other", lfsPointer)},
+		"^accepted": {secret(ciphertext, true), withChart("lib/staging.yaml.age", ciphertext), withChart("app/logo.png", lfsPointer)},
+	})
+}
+
+func TestTheDigestFollowsDependencies(t *testing.T) {
+	_, first := withChart("lib/read", "1").read(t)
+	_, again := withChart("lib/read", "1").read(t)
+	outcome, changed := withChart("lib/read", "2").read(t)
+	if first != again || first == changed {
+		t.Errorf("%s: the digests are %s, %s and %s", outcome, first, again, changed)
+	}
+}
+
+func TestLostValues(t *testing.T) {
+	current := []byte("{db: {password: hunter2, port: 1}, tag: 1}")
+	lost := lostValues(current, []byte(`db: {password: "", port: 1}`), [][]byte{[]byte("tag: 2")})
+	if !slices.Equal(lost, []string{"db.password"}) {
+		t.Errorf("got %v", lost)
+	}
+}
