@@ -20,6 +20,7 @@ func (a *API) addLoginRoutes(add func(method, pattern string, h handler)) {
 	}))
 	add("POST", access.LoginPath+"/start", withBody(a.startLogin))
 	add("POST", access.LoginPath, withBody(a.login))
+	add("DELETE", access.LoginPath, a.logout)
 	add("GET", access.ProvidersPath, reader(a, listProviders))
 	add("POST", access.ProvidersPath, withBody(a.createProvider))
 	add("POST", access.ProvidersPath+"/{name}", withBody(a.updateProvider))
@@ -76,7 +77,7 @@ func (a *API) putProvider(w http.ResponseWriter, r *http.Request, body []byte, n
 			return nil, outcome{}, err
 		}
 		response, err := encode(login.Present(v, p))
-		return []state.Change{state.Put(p)}, outcome{http.StatusOK, response}, err
+		return login.PlanPut(v, p), outcome{http.StatusOK, response}, err
 	})
 }
 
@@ -129,4 +130,13 @@ func (a *API) login(w http.ResponseWriter, r *http.Request, request access.Login
 		return err
 	}
 	return writeJSON(w, access.LoginResponse{Token: issued.Token, Identity: c.Identity})
+}
+
+func (a *API) logout(w http.ResponseWriter, r *http.Request) error {
+	caller := authz.CallerOf(r.Context())
+	caller.Rights = nil // every role may revoke its own token
+	plan := func(v *state.View, _ string) ([]state.Change, error) {
+		return login.PlanLogout(v, caller.Credential), nil
+	}
+	return a.changer(plan)(w, r.WithContext(authz.WithCaller(r.Context(), caller)))
 }

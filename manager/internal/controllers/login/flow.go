@@ -1,12 +1,9 @@
 package login
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -60,76 +57,6 @@ func (i *Issuers) Start(ctx context.Context, spec access.ProviderSpec, start acc
 	return access.LoginPrompt{URL: address}, nil
 }
 
-// startDevice posts the request itself, because the library sends no client secret with it.
-func (i *issuer) startDevice(ctx context.Context, spec access.ProviderSpec, config *oauth2.Config) (access.LoginPrompt, error) {
-	if config.Endpoint.DeviceAuthURL == "" {
-		return access.LoginPrompt{}, apierr.Precondition("provider %s does not offer the device flow: omit --device", spec.Name)
-	}
-	var response oauth2.DeviceAuthResponse
-	if err := i.post(ctx, config, config.Endpoint.DeviceAuthURL, url.Values{"scope": {strings.Join(config.Scopes, " ")}}, &response); err != nil {
-		return access.LoginPrompt{}, refusal(spec, err)
-	}
-	return access.LoginPrompt{
-		URL:      plain.Line(cmp.Or(response.VerificationURIComplete, response.VerificationURI), 2000),
-		UserCode: plain.Line(response.UserCode, maxReasonBytes), DeviceCode: response.DeviceCode,
-		Interval: cmp.Or(time.Duration(response.Interval)*time.Second, defaultInterval),
-	}, nil
-}
-
-// oauthError is the refusal of an endpoint.
-type oauthError struct {
-	Code        string `json:"error"`
-	Description string `json:"error_description"`
-}
-
-func (e *oauthError) Error() string { return strings.TrimSuffix(e.Code+": "+e.Description, ": ") }
-
-// post sends a form as the client, and decodes the response.
-func (i *issuer) post(ctx context.Context, config *oauth2.Config, endpoint string, form url.Values, out any) error {
-	usesHeader := config.Endpoint.AuthStyle == oauth2.AuthStyleInHeader
-	form.Set("client_id", config.ClientID)
-	if !usesHeader && config.ClientSecret != "" {
-		form.Set("client_secret", config.ClientSecret)
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, strings.NewReader(form.Encode()))
-	if err != nil {
-		return err
-	}
-	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	request.Header.Set("Accept", "application/json")
-	if usesHeader {
-		request.SetBasicAuth(url.QueryEscape(config.ClientID), url.QueryEscape(config.ClientSecret))
-	}
-	response, err := i.client.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	body := json.NewDecoder(response.Body)
-	switch {
-	case response.StatusCode == http.StatusOK:
-		return body.Decode(out)
-	case response.StatusCode >= http.StatusInternalServerError:
-		return fmt.Errorf("it responded with %s", response.Status)
-	}
-	refused := &oauthError{Code: response.Status}
-	_ = body.Decode(refused) // the status is enough
-	return refused
-}
-
-func refusal(spec access.ProviderSpec, err error) error {
-	refused, isRefused := errors.AsType[*oauthError](err)
-	switch {
-	case !isRefused:
-		return unreachable(spec, err)
-	case refused.Code == "authorization_pending":
-		return ErrPending
-	case refused.Code == "slow_down":
-		return ErrSlowDown
-	}
-	return unauthenticated("provider %s refused the login: %.300v; try again, or ask an admin to check the client's settings", spec.Name, refused)
-}
-
 // Verify returns who a request proves to be.
 func (i *Issuers) Verify(ctx context.Context, spec access.ProviderSpec, r access.LoginRequest) (User, error) {
 	if r.IDToken == "" && (spec.Type.IsCI() || r.Code+r.DeviceCode == "") {
@@ -139,40 +66,47 @@ func (i *Issuers) Verify(ctx context.Context, spec access.ProviderSpec, r access
 	if err != nil {
 		return User{}, err
 	}
-	raw := r.IDToken
-	if raw == "" {
-		if raw, err = found.redeem(ctx, spec, r); err != nil {
+	granted := tokens{IDToken: r.IDToken}
+	if r.IDToken == "" {
+		if granted, err = found.redeem(ctx, spec, r); err != nil {
 			return User{}, err
 		}
 	}
-	token, err := found.Verifier(&oidc.Config{ClientID: spec.ClientID}).Verify(ctx, raw)
+	token, err := found.Verifier(&oidc.Config{ClientID: spec.ClientID}).Verify(ctx, granted.IDToken)
 	if err != nil {
 		return User{}, unauthenticated("provider %s: invalid ID token: %s", spec.Name, strings.TrimPrefix(err.Error(), "oidc: "))
 	}
 	if isCodeFlow := r.IDToken == "" && r.Code != ""; isCodeFlow && (r.Nonce == "" || token.Nonce != r.Nonce) {
 		return User{}, unauthenticated("provider %s: the ID token belongs to another login", spec.Name)
 	}
-	return newUser(spec, token, r.IDToken != "")
+	info, err := found.userInfo(ctx, granted.AccessToken)
+	if rulesNeedIt := spec.Match != ""; err != nil && rulesNeedIt {
+		return User{}, unreachable(spec, err)
+	}
+	return newUser(spec, token, info, r.IDToken != "")
 }
 
-// redeem returns the ID token for a code or a device code.
-func (i *issuer) redeem(ctx context.Context, spec access.ProviderSpec, r access.LoginRequest) (string, error) {
-	form := url.Values{"grant_type": {deviceGrant}, "device_code": {r.DeviceCode}}
+type tokens struct {
+	IDToken     string `json:"id_token"`
+	AccessToken string `json:"access_token"`
+}
+
+// redeem returns the tokens for a code or a device code.
+func (i *issuer) redeem(ctx context.Context, spec access.ProviderSpec, r access.LoginRequest) (granted tokens, _ error) {
+	form := deviceForm(r.DeviceCode)
 	if r.Code != "" {
 		if r.Issuer != spec.Issuer && (r.Issuer != "" || i.metadata.SendsIssuer) {
-			return "", unauthenticated("the response is from the issuer %.200q, and not from provider %s", r.Issuer, spec.Name)
+			return granted, unauthenticated("the response is from the issuer %.200q, and not from provider %s", r.Issuer, spec.Name)
 		}
 		form = url.Values{"grant_type": {"authorization_code"}, "code": {r.Code}, "redirect_uri": {r.RedirectURL}, "code_verifier": {r.Verifier}}
 	}
-	config := i.config(spec, r.RedirectURL)
-	var response struct {
-		IDToken string `json:"id_token"`
+	// Okta refuses an ID beside Basic. Entra refuses any secret from a device.
+	ways := []clientAuth{onlyBasic, secretInForm, basicWithID, withoutSecret}
+	if err := i.post(ctx, spec, ways, i.Endpoint().TokenURL, form, &granted); err != nil {
+		return granted, refusal(spec, err)
 	}
-	if err := i.post(ctx, config, config.Endpoint.TokenURL, form, &response); err != nil {
-		return "", refusal(spec, err)
+	if granted.IDToken == "" {
+		return granted, unauthenticated("provider %s has sent no ID token: allow the scope openid for its client", spec.Name)
 	}
-	if response.IDToken == "" {
-		return "", unauthenticated("provider %s has sent no ID token: allow the scope openid for its client", spec.Name)
-	}
-	return response.IDToken, nil
+	return granted, nil
 }

@@ -139,21 +139,14 @@ func Check(ctx context.Context, spec access.ProviderSpec) error {
 	return nil
 }
 
-// config names the way to authenticate, because the library would otherwise try two, and a code works only once.
 func (i *issuer) config(spec access.ProviderSpec, redirectURL string) *oauth2.Config {
 	scopes := spec.Scopes
 	if len(scopes) == 0 {
 		isOffered := func(scope string) bool { return slices.Contains(i.metadata.Scopes, scope) }
 		scopes = slices.DeleteFunc([]string{"profile", "email", "groups"}, func(scope string) bool { return !isOffered(scope) })
 	}
-	endpoint := i.Endpoint()
-	endpoint.AuthStyle = oauth2.AuthStyleInParams
-	takesBasic := len(i.metadata.AuthMethods) == 0 || slices.Contains(i.metadata.AuthMethods, "client_secret_basic")
-	if spec.ClientSecret != "" && takesBasic {
-		endpoint.AuthStyle = oauth2.AuthStyleInHeader
-	}
 	return &oauth2.Config{
-		ClientID: spec.ClientID, ClientSecret: spec.ClientSecret, Endpoint: endpoint, RedirectURL: redirectURL,
+		ClientID: spec.ClientID, Endpoint: i.Endpoint(), RedirectURL: redirectURL,
 		Scopes: append([]string{oidc.ScopeOpenID}, slices.DeleteFunc(slices.Clone(scopes), func(scope string) bool { return scope == oidc.ScopeOpenID })...),
 	}
 }

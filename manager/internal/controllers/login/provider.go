@@ -1,6 +1,7 @@
 package login
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"shoal/api/access"
 	"shoal/internal/apierr"
 	"shoal/internal/pki"
+	"shoal/manager/internal/rules/lineage"
 	"shoal/raftstore/state"
 )
 
@@ -55,6 +57,9 @@ func New(v *state.View, spec access.ProviderSpec) (*state.Provider, error) {
 	if spec.ClientID == "" {
 		spec.ClientID = "shoal:" + v.Cluster().ID
 	}
+	if v.HasLevel(state.LevelOwners) {
+		spec.Match = cmp.Or(spec.Match, access.MatchFirst)
+	}
 	return &state.Provider{Spec: spec}, nil
 }
 
@@ -74,19 +79,29 @@ func Updated(v *state.View, name string, update access.ProviderUpdate) (*state.P
 	if update.CACert != nil {
 		p.Spec.CACert = *update.CACert
 	}
+	p.Spec.Match = cmp.Or(update.Match, p.Spec.Match)
 	if err := p.Spec.Validate(); err != nil {
 		return nil, apierr.Invalid("%v", err)
 	}
 	return &p, nil
 }
 
-// PlanRemoval removes a provider, and revokes its tokens.
+// PlanPut stores a provider. If fewer of its rules apply than before, its users must log in again.
+func PlanPut(v *state.View, p *state.Provider) []state.Change {
+	changes := []state.Change{state.Put(p)}
+	if old := v.Provider(p.Spec.Name); old != nil && old.Spec.Match == access.MatchAll && p.Spec.Match != access.MatchAll {
+		changes = append(changes, revoke(tokensOf(v, func(l access.Login) bool { return l.Provider == p.Spec.Name }))...)
+	}
+	return changes
+}
+
+// PlanRemoval removes a provider, and revokes its tokens and what those have created.
 func PlanRemoval(v *state.View, name string) ([]state.Change, error) {
 	if _, err := Find(v, name); err != nil {
 		return nil, err
 	}
-	tokens := tokensOf(v, func(l access.Login) bool { return l.Provider == name })
-	return append(revoke(tokens), state.Delete(state.KindProvider, name)), nil
+	revoked := lineage.Revoke(v, func(c access.Credential) bool { return c.DependsOn(name, 0) })
+	return append(revoked, state.Delete(state.KindProvider, name)), nil
 }
 
 // WithRule returns a provider with a further rule, which precedes the one with the ID before, or else is its last.
@@ -107,22 +122,33 @@ func WithRule(v *state.View, name string, rule access.Rule, before string) (*sta
 			return nil, err
 		}
 	}
-	for _, earlier := range old.Rules[:position] {
-		if shadows(earlier, rule) {
-			return nil, apierr.Conflict("the rule would never apply, because rule %d comes first and matches the same users: add --before %[1]d", earlier.ID)
-		}
-	}
-	for _, later := range old.Rules[position:] {
-		if isReplacement := shadows(later, rule); shadows(rule, later) && !isReplacement {
-			return nil, apierr.Conflict(`rule %d would no longer apply, because the new rule comes first and matches its users: `+
-				`omit --before, or run "shoal provider disallow %s %[1]d"`, later.ID, name)
-		}
+	if err := checkOrder(old, rule, position); err != nil {
+		return nil, err
 	}
 	p := *old
 	p.LastRule++
 	rule.ID = p.LastRule
 	p.Rules = slices.Insert(slices.Clone(p.Rules), position, rule)
 	return &p, nil
+}
+
+// checkOrder refuses a new rule that would never apply, or would keep another from applying.
+func checkOrder(p *state.Provider, rule access.Rule, position int) error {
+	if p.Spec.Match == access.MatchAll {
+		return nil
+	}
+	for _, earlier := range p.Rules[:position] {
+		if shadows(earlier, rule) {
+			return apierr.Conflict("the rule would never apply, because rule %d comes first and matches the same users: add --before %[1]d", earlier.ID)
+		}
+	}
+	for _, later := range p.Rules[position:] {
+		if isReplacement := shadows(later, rule); shadows(rule, later) && !isReplacement {
+			return apierr.Conflict(`rule %d would no longer apply, because the new rule comes first and matches its users: `+
+				`omit --before, or run "shoal provider disallow %s %[1]d"`, later.ID, p.Spec.Name)
+		}
+	}
+	return nil
 }
 
 // shadows reports whether each claim of an earlier rule matches all that some claim of a later one does.
@@ -152,7 +178,7 @@ func ruleIndex(p *state.Provider, ruleID int) int {
 	return slices.IndexFunc(p.Rules, func(r access.Rule) bool { return r.ID == ruleID })
 }
 
-// PlanRuleRemoval removes a rule, and revokes the tokens that it has given.
+// PlanRuleRemoval removes a rule, and revokes the tokens that it has given, and what those have created.
 func PlanRuleRemoval(v *state.View, name, ruleRef string) ([]state.Change, error) {
 	old, err := Find(v, name)
 	if err != nil {
@@ -164,6 +190,6 @@ func PlanRuleRemoval(v *state.View, name, ruleRef string) ([]state.Change, error
 	}
 	p := *old
 	p.Rules = slices.Delete(slices.Clone(p.Rules), i, i+1)
-	tokens := tokensOf(v, func(l access.Login) bool { return l.Provider == name && l.Rule == old.Rules[i].ID })
-	return append(revoke(tokens), state.Put(&p)), nil
+	revoked := lineage.Revoke(v, func(c access.Credential) bool { return c.DependsOn(name, old.Rules[i].ID) })
+	return append(revoked, state.Put(&p)), nil
 }

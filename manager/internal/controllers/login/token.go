@@ -11,6 +11,7 @@ import (
 	"shoal/internal/plain"
 	"shoal/manager/control"
 	"shoal/manager/controller"
+	"shoal/manager/internal/rules/lineage"
 	"shoal/raftstore/state"
 )
 
@@ -19,9 +20,15 @@ const maxTokensOfUser = 100
 
 // Credential returns the credential that the rules of a provider give to a user. It has no hash yet.
 func Credential(p *state.Provider, u User, id string, now time.Time) (*state.Credential, error) {
-	rule, err := u.ruleAmong(p.Spec.Name, p.Rules)
+	rules, err := u.rulesOf(p)
 	if err != nil {
 		return nil, err
+	}
+	var scopes []access.Scope
+	var ruleIDs []int
+	for _, rule := range rules {
+		scopes = append(scopes, rule.Scopes()...)
+		ruleIDs = append(ruleIDs, rule.ID)
 	}
 	ttl := access.LoginTTL
 	if p.Spec.Type.IsCI() {
@@ -31,8 +38,11 @@ func Credential(p *state.Provider, u User, id string, now time.Time) (*state.Cre
 	c := &state.Credential{ID: id, CreatedBy: "provider " + p.Spec.Name + " for subject " + subject}
 	c.CreatedAt = now
 	c.Identity = access.Identity{
-		Name: tokenName(u.name, id), Rights: rule.Rights, ExpiresAt: now.Add(ttl),
-		Login: access.Login{Provider: p.Spec.Name, Subject: subject, User: u.name, Rule: rule.ID},
+		Name: tokenName(u.name, id), Rights: access.Combine(scopes), ExpiresAt: now.Add(ttl),
+		Login: access.Login{Provider: p.Spec.Name, Subject: subject, User: u.name, Rule: ruleIDs[0]},
+	}
+	if len(rules) > 1 {
+		c.Origin = lineage.OfLogin(c.Identity.Login, ruleIDs)
 	}
 	return c, nil
 }
@@ -46,9 +56,10 @@ func tokenName(user, id string) string {
 	return strings.TrimPrefix(name[:min(len(name), maxUserBytes)]+"-"+id[:idBytes], "-")
 }
 
-// PlanLogin stores the credential of a user, unless their ID token was used before or their rule is gone.
+// PlanLogin stores the credential of a user, unless their ID token was used before or the provider has changed.
+// It revokes their earlier tokens whose rules no longer match them.
 func PlanLogin(v *state.View, p *state.Provider, u User, c *state.Credential, now time.Time) ([]state.Change, error) {
-	if current := v.Provider(p.Spec.Name); current == nil || !current.CreatedAt.Equal(p.CreatedAt) || ruleIndex(current, c.Identity.Login.Rule) < 0 {
+	if current := v.Provider(p.Spec.Name); current == nil || current.Version != p.Version {
 		return nil, unauthenticated("provider %s has changed during the login: try again", p.Spec.Name)
 	}
 	if v.UsedIDToken(u.digest) != nil {
@@ -62,8 +73,24 @@ func PlanLogin(v *state.View, p *state.Provider, u User, c *state.Credential, no
 		changes = append(changes, state.Put(&state.UsedIDToken{Digest: u.digest, ExpiresAt: u.expiresAt.UTC()}))
 	}
 	own := tokensOf(v, func(l access.Login) bool { return l.Provider == p.Spec.Name && l.Subject == c.Identity.Login.Subject })
+	own = slices.DeleteFunc(own, func(earlier *state.Credential) bool {
+		// The jobs of a pipeline share a subject, but not their claims.
+		isOutdated := !p.Spec.Type.IsCI() && u.hasLeft(p, lineage.Present(v, earlier).Rules)
+		if isOutdated {
+			changes = append(changes, state.Delete(state.KindCredential, earlier.ID))
+		}
+		return isOutdated
+	})
 	slices.SortFunc(own, func(a, b *state.Credential) int { return a.CreatedAt.Compare(b.CreatedAt) })
 	return append(changes, revoke(own[:max(len(own)+1-maxTokensOfUser, 0)])...), nil
+}
+
+// PlanLogout revokes a credential if it is the token of a login.
+func PlanLogout(v *state.View, credentialID string) []state.Change {
+	if c := v.Credential(credentialID); c != nil && c.Identity.Login.Provider != "" {
+		return revoke([]*state.Credential{c})
+	}
+	return nil
 }
 
 func tokensOf(v *state.View, selects func(access.Login) bool) (tokens []*state.Credential) {

@@ -14,7 +14,6 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 
 	"shoal/api/access"
-	"shoal/internal/apierr"
 	"shoal/internal/plain"
 )
 
@@ -29,7 +28,8 @@ const (
 // User is the content of a verified ID token.
 type User struct {
 	subject, name string
-	claims        claims
+	// claims adds those of UserInfo to tokenClaims.
+	claims, tokenClaims claims
 	// digest is set for a token that the caller has sent, and could send again until expiresAt.
 	digest    string
 	expiresAt time.Time
@@ -57,6 +57,23 @@ func (c claims) add(name string, raw json.RawMessage, depth int) {
 	default:
 		c[name] = append(c[name], string(raw))
 	}
+}
+
+// with adds the claims of UserInfo that c lacks, if they are about the same user.
+func (c claims) with(info claims) claims {
+	if info.first("sub") != c.first("sub") {
+		return c
+	}
+	merged := maps.Clone(info)
+	maps.Copy(merged, c)
+	switch {
+	case c.first("email") == "":
+		merged["email_verified"] = info["email_verified"]
+	case c.first("email") != info.first("email"):
+		merged["email_verified"] = c["email_verified"]
+	}
+	maps.DeleteFunc(merged, func(_ string, values []string) bool { return len(values) == 0 })
+	return merged
 }
 
 func (c claims) first(name string) string { return cmp.Or(c[name]...) }
@@ -100,13 +117,14 @@ func (c claims) String() string {
 	return plain.Line(strings.Join(parts, " "), maxClaimsBytes)
 }
 
-func newUser(spec access.ProviderSpec, token *oidc.IDToken, isReusable bool) (User, error) {
+func newUser(spec access.ProviderSpec, token *oidc.IDToken, info claims, isReusable bool) (User, error) {
 	var raw json.RawMessage
 	if err := token.Claims(&raw); err != nil || token.Subject == "" {
 		return User{}, unauthenticated("provider %s: the ID token has no subject", spec.Name)
 	}
-	u := User{subject: token.Subject, claims: claims{}, expiresAt: token.Expiry}
-	u.claims.add("", raw, 0)
+	u := User{subject: token.Subject, tokenClaims: claims{}, expiresAt: token.Expiry}
+	u.tokenClaims.add("", raw, 0)
+	u.claims = u.tokenClaims.with(info)
 	u.name = plain.Line(cmp.Or(u.claims.userName(spec.Type), u.subject), maxNameBytes)
 	if isReusable && time.Until(token.Expiry) > maxIDTokenTime {
 		return User{}, unauthenticated("provider %s: the ID token is valid for more than 31 days: request a shorter one", spec.Name)
@@ -126,24 +144,5 @@ func (c claims) userName(t access.ProviderType) string {
 	case c.hasVerifiedEmail() && c.first("email") != "":
 		return c.first("email")
 	}
-	return c.first("preferred_username")
-}
-
-// ruleAmong returns the first rule that matches. Merged rights would carry the grants of one stack to another.
-func (u User) ruleAmong(provider string, rules []access.Rule) (access.Rule, error) {
-	isUnmatched := func(c access.Claim) bool { return !u.claims.match(c) }
-	for _, r := range rules {
-		if !slices.ContainsFunc(r.Claims, isUnmatched) {
-			return r, nil
-		}
-	}
-	hint := ""
-	if u.claims.first("_claim_names.groups") != "" || u.claims.first("hasgroups") == "true" {
-		hint += "; the provider has left out your groups because there are too many, so a rule must use the claim roles"
-	}
-	if u.claims.first("email") != "" && !u.claims.hasVerifiedEmail() {
-		hint += "; email matches only if email_verified is true"
-	}
-	return access.Rule{}, apierr.Denied(`no rule of provider %s matches %s%s; an admin can add one with "shoal provider allow". Your claims: %s`,
-		provider, u.name, hint, u.claims)
+	return cmp.Or(c.first("preferred_username"), c.first("upn"))
 }
