@@ -26,7 +26,7 @@ func (m *Manager) apiMux() http.Handler {
 
 func (m *Manager) apiHandlers() authz.Handlers {
 	handlers := authz.Handlers{
-		"POST " + ca.ClientPath: m.ca.ClientHandler().ServeHTTP,
+		"POST " + ca.ClientPath: m.leader.API.CertificateHandler(m.ca.ClientHandler()).ServeHTTP,
 		"GET /shoal/v1/doctor":  wire.HandleJSON(m.nodes.doctor),
 		"GET " + pathFeatures:   wire.HandleJSON(m.levels.features),
 		"POST " + pathFeatures:  wire.HandleJSON(m.levels.features),

@@ -17,6 +17,7 @@ import (
 	"shoal/internal/pki"
 	managerapi "shoal/manager/api"
 	"shoal/manager/authz"
+	"shoal/node/authn"
 	"shoal/node/engineproxy"
 	"shoal/node/listener"
 	"shoal/node/statedir"
@@ -43,7 +44,7 @@ func (n *Node) serveSocket(ctx context.Context) error {
 func (n *Node) newTaskSockets() *tasksocket.Server {
 	cfg := tasksocket.Config{
 		Socket: n.cfg.Socket, EngineSocket: n.cfg.engineSocket(), API: authz.Authenticate(n.taskUser, n.api), Log: n.log,
-		TokenAPI:   n.tokenAPI(),
+		TokenAPI:   authn.OnSourceSocket(n.tokenAPI()),
 		Configure:  func(s *http.Server) { s.ConnContext = withPeer },
 		AwaitReady: func(ctx context.Context) { awaitStartup(ctx, n.state) },
 	}

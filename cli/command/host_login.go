@@ -177,31 +177,3 @@ func (s *Shell) WarnIfOverridden(name string) {
 		fmt.Fprintf(s.Err, "WARNING: commands still use this machine's daemon, unless you pass --context %s or set SHOAL_HOST=%s\n", name, c.Host())
 	}
 }
-
-// Logout removes the context that the flags or SHOAL_HOST name, or else the current one, and returns its addresses.
-func (s *Shell) Logout() (addresses []string, _ error) {
-	if store, err := contexts.Load(s.ConfigDir()); len(store.All()) == 0 {
-		return nil, err
-	}
-	err := contexts.Update(s.ConfigDir(), func(store *contexts.Store) error {
-		removed := store.Active()
-		if named := cmp.Or(store.Find(s.Host.context), store.At(cmp.Or(s.Host.Addr, s.Getenv("SHOAL_HOST")))); named != nil {
-			removed = []contexts.Context{*named}
-		}
-		isUnknown := s.Host.context != "" && store.Find(s.Host.context) == nil && !store.IsDockerContext(s.Host.context)
-		if isUnknown {
-			return contexts.NotFound(s.Host.context)
-		}
-		for _, c := range removed {
-			if err := store.Remove(c.Name); err != nil {
-				return err
-			}
-			addresses = append(addresses, c.Addresses()...)
-		}
-		if len(store.All()) > 0 {
-			fmt.Fprintln(s.Err, "Other clusters are still stored: see 'shoal context ls'")
-		}
-		return nil
-	})
-	return addresses, err
-}

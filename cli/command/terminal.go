@@ -3,6 +3,7 @@ package command
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 
@@ -84,6 +85,9 @@ func (s *Shell) ReadSecret(ctx context.Context, prompt string) (string, error) {
 	}()
 	select {
 	case err := <-done:
+		if errors.Is(err, bufio.ErrTooLong) {
+			err = errors.New("the first line of standard input has more than 64 KiB: give only the token or key")
+		}
 		return lines.Text(), err
 	case <-ctx.Done():
 		return "", ctx.Err()

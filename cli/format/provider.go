@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -11,17 +12,18 @@ import (
 // ProviderRow is a row of `provider ls`.
 type ProviderRow struct {
 	Name, Type, Issuer, ClientID, CAHash string
+	Match                                string
 	Rule, Claims, Role, Stacks, Grants   string
 }
 
 // Providers is the table of `provider ls`.
 func Providers() Table {
 	return Table{
-		Default: "{{.Name}}\t{{.Type}}\t{{.Rule}}\t{{.Claims}}\t{{.Role}}\t{{.Stacks}}\t{{.Grants}}",
+		Default: "{{.Name}}\t{{.Type}}\t{{.Rule}}\t{{.Claims}}\t{{.Role}}\t{{.Stacks}}\t{{.Grants}}\t{{.Match}}",
 		Quiet:   "{{.Name}}",
 		Headers: map[string]string{
 			"Name": "NAME", "Type": "TYPE", "Issuer": "ISSUER", "ClientID": "CLIENT ID", "CAHash": "CA HASH",
-			"Rule": "RULE", "Claims": "CLAIMS", "Role": "ROLE", "Stacks": "STACKS", "Grants": "GRANTS",
+			"Rule": "RULE", "Claims": "CLAIMS", "Role": "ROLE", "Stacks": "STACKS", "Grants": "GRANTS", "Match": "MATCH",
 		},
 	}
 }
@@ -30,6 +32,7 @@ func Providers() Table {
 func ProviderRows(providers []access.Provider, omitsRules bool) (rows []ProviderRow) {
 	for _, p := range providers {
 		row := ProviderRow{Name: p.Name, Type: string(p.Type), Issuer: p.Issuer, ClientID: p.ClientID, CAHash: p.CAHash}
+		row.Match = string(cmp.Or(p.Match, access.MatchFirst))
 		if omitsRules || len(p.Rules) == 0 {
 			rows = append(rows, row)
 			continue

@@ -13,16 +13,17 @@ import (
 // TokenRow is a row of `token ls`.
 type TokenRow struct {
 	ID, Name, Type, Role, Stacks, Grants, Expires, CreatedAt, CreatedBy string
+	Owner, Parent                                                       string
 }
 
 // Tokens is the table of `token ls`.
 func Tokens() Table {
 	return Table{
-		Default: "{{.Name}}\t{{.Type}}\t{{.Role}}\t{{.Stacks}}\t{{.Grants}}\t{{.Expires}}",
+		Default: "{{.Name}}\t{{.Type}}\t{{.Role}}\t{{.Stacks}}\t{{.Grants}}\t{{.Expires}}\t{{.Owner}}",
 		Quiet:   "{{.Name}}",
 		Headers: map[string]string{
 			"ID": "ID", "Name": "NAME", "Type": "TYPE", "Role": "ROLE", "Stacks": "STACKS", "Grants": "GRANTS",
-			"Expires": "EXPIRES", "CreatedAt": "CREATED", "CreatedBy": "CREATED BY",
+			"Expires": "EXPIRES", "CreatedAt": "CREATED", "CreatedBy": "CREATED BY", "Owner": "OWNER", "Parent": "PARENT",
 		},
 	}
 }
@@ -33,6 +34,11 @@ func TokenRows(credentials []access.Credential, now time.Time) []TokenRow {
 	for i, c := range credentials {
 		rows[i] = identityRow(c.Identity, now)
 		rows[i].ID, rows[i].Type, rows[i].CreatedAt, rows[i].CreatedBy = c.ID, c.Type, timestamp(c.CreatedAt), c.CreatedBy
+		rows[i].Owner = c.Owner
+		rows[i].Parent = c.Parent
+		for _, scope := range c.Also {
+			rows[i].Stacks += "; " + describeScope(scope)
+		}
 	}
 	return rows
 }
@@ -65,9 +71,20 @@ func WriteIdentity(w io.Writer, i access.Identity, now time.Time) error {
 	if row.Grants != "" {
 		text += "Grants:   " + row.Grants + "\n"
 	}
+	for _, scope := range i.Also {
+		text += "Also:     " + describeScope(scope) + "\n"
+	}
 	if !i.ExpiresAt.IsZero() {
 		text += "Expires:  " + row.Expires + "\n"
 	}
 	_, err := io.WriteString(w, text)
 	return err
+}
+
+func describeScope(s access.Scope) string {
+	text := string(s.Role) + " of " + cmp.Or(strings.Join(s.Stacks, ","), "all stacks")
+	if len(s.Grants) > 0 {
+		text += " with " + joinAll(s.Grants, ",")
+	}
+	return text
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"shoal/internal/pki"
 	"shoal/manager/authz"
 	"shoal/manager/control"
+	"shoal/manager/internal/rules/lineage"
 	"shoal/raftstore/state"
 )
 
@@ -20,58 +22,66 @@ func (a *API) addTokenRoutes(add func(method, pattern string, h handler)) {
 	}))
 	add("GET", "/shoal/v1/tokens", reader(a, listTokens))
 	add("POST", "/shoal/v1/tokens", a.createToken)
+	add("DELETE", "/shoal/v1/tokens", a.removeTokensOf)
+	add("POST", "/shoal/v1/tokens/{name}", writer(a, func(u *access.UpdateRequest) error { return checkOwner(u.Owner) }, transferToken))
+	add("POST", "/shoal/v1/token-confirmation", a.changer(func(v *state.View, _ string) ([]state.Change, error) {
+		return lineage.PlanConfirmation(v), nil
+	}))
 	add("DELETE", "/shoal/v1/tokens/{name}", a.changer(control.PlanCredentialRemoval))
 }
 
 func listTokens(v *state.View, _ *http.Request) ([]access.Credential, error) {
 	list := []access.Credential{}
 	for c := range v.Credentials() {
-		list = append(list, presentCredential(c))
+		list = append(list, lineage.Present(v, c))
 	}
 	return list, nil
 }
 
-func presentCredential(c *state.Credential) access.Credential {
-	return access.Credential{ID: c.ID, Type: c.Type(), Identity: c.Identity, CreatedAt: c.CreatedAt, CreatedBy: c.CreatedBy}
-}
-
-// createToken does not use commit, which would store the response and with it the token.
 func (a *API) createToken(w http.ResponseWriter, r *http.Request) error {
 	var in access.CreateRequest
 	request, err := readJSON(w, r, &in)
 	if err != nil {
 		return err
 	}
-	if err := checkTokenRequest(in); err != nil {
-		return err
-	}
-	key, err := requestKey(r, request)
+	out, err := a.createCredential(r, in, request)
 	if err != nil {
 		return err
 	}
+	body, err := encode(out)
+	if err == nil {
+		writeBody(w, http.StatusCreated, body)
+	}
+	return err
+}
+
+// createCredential does not use commit, which would store the response and with it the token.
+func (a *API) createCredential(r *http.Request, in access.CreateRequest, body []byte) (out access.CreateResponse, _ error) {
+	if err := checkTokenRequest(in); err != nil {
+		return out, err
+	}
+	key, err := requestKey(r, body)
+	if err != nil {
+		return out, err
+	}
 	now := time.Now().UTC()
-	c := &state.Credential{ID: id.New(), Identity: access.Identity{Name: in.Name, Rights: in.Rights}, CreatedBy: authz.CallerOf(r.Context()).String()}
+	caller := authz.CallerOf(r.Context())
+	c := &state.Credential{ID: id.New(), Identity: access.Identity{Name: in.Name, Rights: in.Rights}, CreatedBy: caller.String()}
 	c.CreatedAt = now
 	if in.TTL > 0 {
 		c.Identity.ExpiresAt = now.Add(in.TTL)
 	}
 	plan := func(v *state.View) ([]state.Change, error) { return planToken(v, c, key, now) }
 	if err := a.preview(r.Context(), plan); err != nil { // before a CA signs anything
-		return err
+		return out, err
 	}
-	out, err := a.issue(r.Context(), c, in.CSR)
+	lineage.Assign(a.config.Store.View(), c, caller, in.Owner)
+	out, err = a.issue(r.Context(), c, in.CSR)
 	if err != nil {
-		return err
+		return out, err
 	}
-	if err := a.config.Store.Update(r.Context(), plan); err != nil {
-		return err
-	}
-	out.Credential = presentCredential(c)
-	body, err := encode(out)
-	if err == nil {
-		writeBody(w, http.StatusCreated, body)
-	}
-	return err
+	out.Credential = lineage.Present(a.config.Store.View(), c)
+	return out, a.config.Store.Update(r.Context(), plan)
 }
 
 // planToken stores the credential's ID as the outcome of the request, so that a retry replaces the credential whose response was lost.
@@ -101,6 +111,9 @@ func checkTokenRequest(in access.CreateRequest) error {
 		return apierr.Invalid("invalid name %.80q: use 1 to 64 letters, digits, '_', '.', '@' or '-', starting with a letter or digit", in.Name)
 	case in.TTL < 0:
 		return apierr.Invalid("invalid TTL %s: use a positive duration, or omit it", in.TTL)
+	}
+	if err := checkOwner(cmp.Or(in.Owner, in.Name)); err != nil {
+		return err
 	}
 	if err := in.Validate(); err != nil {
 		return apierr.Invalid("%v", err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/access"
 	"shoal/api/route"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
@@ -116,7 +117,27 @@ func (a Authenticator) serveHolder(mgr *manager.Manager, find func(*state.View) 
 
 // removesItself reports whether a request may be the revocation of its own credential.
 func removesItself(r *http.Request) bool {
-	return r.Method == http.MethodDelete && strings.Contains(r.URL.Path, "/shoal/v1/tokens/")
+	isBelow := func(path string) bool { return strings.Contains(r.URL.Path, path) }
+	isRemoval := r.Method == http.MethodDelete && (isBelow("/shoal/v1/tokens") || isBelow(access.LoginPath))
+	changesProvider := r.Method != http.MethodGet && strings.HasPrefix(r.URL.Path, access.ProvidersPath)
+	return isRemoval || changesProvider
+}
+
+type sourceSocketKey struct{}
+
+// OnSourceSocket marks the requests on the socket that only the tasks of Git sources have.
+func OnSourceSocket(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), sourceSocketKey{}, true)))
+	})
+}
+
+// checkSourceToken refuses the token of a Git source outside its task, because whoever can push is able to read it.
+func checkSourceToken(ctx context.Context, v *state.View, c *state.Credential) error {
+	if v.GitSourceOf(c) != nil && v.HasLevel(state.LevelGitUpdates) && ctx.Value(sourceSocketKey{}) == nil {
+		return errdefs.ErrUnauthenticated.WithMessage("the token of a Git source works only in its task: ask an admin for a token of your own")
+	}
+	return nil
 }
 
 func identify(ctx context.Context, mgr *manager.Manager, find func(*state.View) *state.Credential) (authz.Caller, error) {
@@ -125,6 +146,9 @@ func identify(ctx context.Context, mgr *manager.Manager, find func(*state.View) 
 	for {
 		changed, v := mgr.Changed(), mgr.View()
 		if c := find(v); c != nil {
+			if err := checkSourceToken(ctx, v, c); err != nil {
+				return authz.Caller{}, err
+			}
 			caller := authz.Holder(c)
 			return caller, caller.CheckCredential(v, time.Now())
 		}

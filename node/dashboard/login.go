@@ -113,6 +113,13 @@ func (s *Server) refuseLogin(w http.ResponseWriter, r *http.Request, err error) 
 }
 
 func (s *Server) logout(w http.ResponseWriter, r *http.Request, user *session) {
+	if !s.usesLink() && user.currentIdentity().Login.Provider != "" { // a link shares the token of the CLI
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), loginTimeout)
+		defer cancel()
+		if err := user.client.Logout(ctx); err != nil {
+			s.cfg.Log.Warn("dashboard logout did not revoke the token", "user", user.name, "error", err)
+		}
+	}
 	user.end()
 	cookie := sessionCookie(r, "")
 	cookie.MaxAge = -1

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -31,15 +32,19 @@ func (s Server) container(rt route.Route, w http.ResponseWriter, r *http.Request
 	ref := r.PathValue("id") + r.PathValue("container")
 	action := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]
 	place, err := s.locate(ref, rt.Verb == route.Exec || action == "top")
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	stack, _ := rbac.StackOf(s.Manager.View(), place.Task)
+	switch {
+	case !slices.Contains(rt.Roles, route.Viewer) && !s.Rights.CanDeploy(stack):
+		return apierr.Denied("permission denied: this credential may only view container %s", ref)
 	case r.PathValue("container") != "":
 		engineproxy.ForwardTo(s.Manager, place, w, r)
 		return nil
-	case action == "json" && s.Rights.Role == access.Viewer:
+	case action == "json" && !s.Rights.CanDeploy(stack):
 		return s.inspectRedacted(w, r, place)
-	case action == "exec" && !s.Rights.Has(access.Privileged):
+	case action == "exec" && !s.Rights.For(stack).Has(access.Privileged):
 		options, err := peek[struct{ Privileged bool }](w, r)
 		if err != nil {
 			return err

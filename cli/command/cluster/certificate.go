@@ -30,7 +30,7 @@ The certificate expires at %[3]s and is not renewed automatically.
 `
 
 const certificateVerb = `'shoal certificate' has no subcommand %[1]q, and issued nothing
-  List client certificates that have a role:  shoal token ls
+  List client certificates:                   shoal token ls
   Revoke one:                                 shoal token rm NAME
   List the certificates of routes:            shoal route ls
   Issue a client certificate:                 shoal certificate NAME
@@ -40,11 +40,13 @@ const certificateVerb = `'shoal certificate' has no subcommand %[1]q, and issued
 func CertificateCommand(s *command.Shell) *command.Command {
 	f := &command.Flags{}
 	rights := token.AddRightsFlags(f)
+	var isIrrevocable bool
+	f.Toggle(&isIrrevocable, "irrevocable", "Issue an unlisted certificate that also works on workers and without a leader, until it expires or the CA is rotated")
 	return &command.Command{
 		Name: "certificate", Operands: "[OPTIONS] NAME [DIRECTORY]", Short: "Issue a client certificate for remote API access",
 		Long: "Writes ca.pem, cert.pem and key.pem to DIRECTORY (default ./NAME).\n" +
-			"With --role, 'shoal token ls' lists the certificate and 'shoal token rm' revokes it. Without it, the certificate\n" +
-			"grants administrator access and cannot be revoked. The private key is generated locally and is never sent.",
+			"Without --role, it grants administrator access. 'shoal token ls' lists it, and 'shoal token rm' revokes it.\n" +
+			"The private key is generated locally and is never sent.",
 		Flags: f, Min: 1, Max: 2,
 		Run: func(ctx context.Context, args []string) error {
 			dir := args[0]
@@ -55,25 +57,30 @@ func CertificateCommand(s *command.Shell) *command.Command {
 			if isVerb(args[0]) && !isConfirmed {
 				return fmt.Errorf(certificateVerb, args[0])
 			}
-			if len(f.Given()) == 0 {
-				return runCertificate(ctx, s, access.CreateRequest{Name: args[0]}, dir)
+			if !f.Changed("role", "stack", "grant", "ttl", "owner") {
+				return runCertificate(ctx, s, access.CreateRequest{Name: args[0]}, dir, isIrrevocable)
+			}
+			if isIrrevocable {
+				return &command.ExitError{Code: command.CodeFlag, Err: errors.New("--irrevocable cannot be combined with other options")}
 			}
 			request, err := rights.Request(args[0])
 			if err != nil {
 				return err
 			}
-			return runCertificate(ctx, s, request, dir)
+			return runCertificate(ctx, s, request, dir, false)
 		},
 	}
 }
 
 // signCertificate uses the route of version 0.1.0 unless the request has a role.
-func signCertificate(ctx context.Context, c *client.Client, request access.CreateRequest) (access.CreateResponse, error) {
+func signCertificate(ctx context.Context, c *client.Client, request access.CreateRequest, isIrrevocable bool) (access.CreateResponse, error) {
 	if request.Role != "" {
 		return token.Create(ctx, c, request)
 	}
-	signed, err := c.SignCertificate(ctx, api.ClientRequest{Name: request.Name, CSR: request.CSR})
-	return access.CreateResponse{Certificate: signed.Certificate, RootCert: signed.RootCert}, err
+	signed, err := c.SignCertificate(ctx, api.ClientRequest{Name: request.Name, CSR: request.CSR, Revocable: !isIrrevocable})
+	response := access.CreateResponse{Certificate: signed.Certificate, RootCert: signed.RootCert}
+	response.Name = signed.Credential
+	return response, err
 }
 
 // checkCertificateDir refuses to overwrite a key, or certificates that no cluster has issued.
@@ -93,7 +100,7 @@ func checkCertificateDir(dir string) error {
 	return cmp.Or(localfile.CheckReplace(certPath, kind, isEarlier), localfile.CheckReplace(rootPath, kind, isEarlier))
 }
 
-func runCertificate(ctx context.Context, s *command.Shell, request access.CreateRequest, dir string) error {
+func runCertificate(ctx context.Context, s *command.Shell, request access.CreateRequest, dir string, isIrrevocable bool) error {
 	if err := checkCertificateDir(dir); err != nil {
 		return err
 	}
@@ -106,7 +113,7 @@ func runCertificate(ctx context.Context, s *command.Shell, request access.Create
 		return err
 	}
 	request.CSR = csrPEM
-	answer, err := signCertificate(ctx, apiClient, request)
+	answer, err := signCertificate(ctx, apiClient, request, isIrrevocable)
 	if err != nil {
 		return err
 	}
@@ -127,5 +134,16 @@ func runCertificate(ctx context.Context, s *command.Shell, request access.Create
 		return err
 	}
 	_, err = fmt.Fprintf(s.Out, certificateUsage, dir, addr, cmp.Or(answer.ExpiresAt, cert.NotAfter).UTC().Format(time.RFC3339))
+	fmt.Fprintln(s.Out, revocationNote(answer.Name, isIrrevocable))
 	return err
+}
+
+func revocationNote(credential string, wantsIrrevocable bool) string {
+	switch {
+	case credential == "":
+		return "Only 'shoal ca rotate' revokes it."
+	case wantsIrrevocable:
+		return "It can be revoked, like the credential that has issued it, with 'shoal token rm " + credential + "'."
+	}
+	return "Revoke it with 'shoal token rm " + credential + "'."
 }

@@ -16,16 +16,18 @@ type RightsFlags struct {
 	stacks []string
 	grants []access.Grant
 	ttl    lifetime
+	owner  string
 }
 
-// AddRightsFlags registers --role, --stack, --grant and --ttl.
+// AddRightsFlags registers --role, --stack, --grant, --ttl and --owner.
 func AddRightsFlags(f *command.Flags) *RightsFlags {
 	r := AddRoleFlags(f)
 	f.Add(&r.ttl, "duration", "ttl", "Expire after this time, such as 12h or 30d")
+	f.Text(&r.owner, "owner", "Person or team that it is for").Def("you; NAME for root")
 	return r
 }
 
-// AddRoleFlags is AddRightsFlags without --ttl.
+// AddRoleFlags is AddRightsFlags without --ttl and --owner.
 func AddRoleFlags(f *command.Flags) *RightsFlags {
 	r := &RightsFlags{}
 	f.Choice(&r.role, "role", "Role: viewer, deployer or admin", string(access.Viewer), string(access.Deployer), string(access.Admin))
@@ -37,6 +39,7 @@ func AddRoleFlags(f *command.Flags) *RightsFlags {
 // Request returns the request that the flags describe.
 func (r *RightsFlags) Request(name string) (access.CreateRequest, error) {
 	request := access.CreateRequest{Name: name, Rights: access.Rights{Role: access.Role(r.role), Stacks: r.stacks, Grants: r.grants}, TTL: time.Duration(r.ttl)}
+	request.Owner = r.owner
 	err := request.Validate()
 	if r.role == "" {
 		err = errors.New("--role is required: use viewer, deployer or admin")

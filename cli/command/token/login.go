@@ -115,8 +115,9 @@ func (o *loginOptions) token(ctx context.Context, s *command.Shell, hosts []stri
 func LogoutCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "logout", Short: "Remove the stored addresses and token of the current cluster",
-		Long: "The token stays valid until it expires or an admin runs 'shoal token rm'.",
-		Run: func(context.Context, []string) error {
+		Long: "The token of a login with a provider is revoked. Any other stays valid until it expires or an admin runs 'shoal token rm'.",
+		Run: func(ctx context.Context, _ []string) error {
+			s.RevokeLogin(ctx)
 			hosts, err := s.Logout()
 			switch {
 			case err != nil:

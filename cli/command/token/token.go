@@ -21,10 +21,7 @@ import (
 func Command(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "token", Short: "Manage access tokens and their roles",
-		Commands: []*command.Command{create(s), list(s), {
-			Name: "rm", Aliases: []string{"remove"}, Operands: "NAME [NAME...]", Short: "Revoke tokens or certificates, and end their open streams", Min: 1, Max: -1,
-			Completes: "token", Run: s.ForEach((*client.Client).RemoveToken),
-		}},
+		Commands: []*command.Command{create(s), list(s), update(s), remove(s), confirm(s)},
 	}
 }
 
@@ -93,9 +90,10 @@ func ManagerAddress(ctx context.Context, api *client.Client) (string, error) {
 }
 
 func list(s *command.Shell) *command.Command {
-	l, f := command.NewList("names", "name", "role")
+	l, f := command.NewList("names", "name", "role", "owner")
 	return &command.Command{
-		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List tokens, and certificates that have a role", Flags: f,
+		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List tokens and certificates with their owners",
+		Long: "The filter owner includes what that person has created. --format also supports .Parent.", Flags: f,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			all, err := api.ListTokens(ctx)
 			if err != nil {
@@ -103,7 +101,8 @@ func list(s *command.Shell) *command.Command {
 			}
 			filter := l.Filter.Value()
 			all = slices.DeleteFunc(all, func(c access.Credential) bool {
-				return !filter.FuzzyMatch("name", c.Name) || !filter.ExactMatch("role", string(c.Role))
+				isOfOthers := filter.Contains("owner") && !slices.ContainsFunc(filter.Get("owner"), c.BelongsTo)
+				return isOfOthers || !filter.FuzzyMatch("name", c.Name) || !filter.ExactMatch("role", string(c.Role))
 			})
 			s.Report(all)
 			return format.Write(s.Out, format.Tokens(), l.Format, l.Quiet, format.TokenRows(all, time.Now()))

@@ -46,7 +46,7 @@ func overviewPage(ctx context.Context, r request) (page, error) {
 		return page{}, err
 	}
 	data := totals(o)
-	data.Scoped, data.Admin = len(r.Identity.Stacks) > 0, r.Identity.Unrestricted()
+	data.Scoped, data.Admin = !r.Identity.Covers(""), r.Identity.Unrestricted()
 	data.Problems = r.Problems
 	if data.Nodes <= maxDetailedNodes && data.Tasks <= maxDetailedTasks {
 		data.Cards, err = nodeCards(ctx, r)

@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
 	"shoal/api/access"
 	"shoal/api/client"
@@ -22,8 +20,13 @@ func Command(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "provider", Short: "Manage logins with OpenID Connect, GitHub Actions and GitLab",
 		Commands: []*command.Command{create(s), update(s), list(s), allow(s), disallow(s), {
-			Name: "rm", Aliases: []string{"remove"}, Operands: "NAME [NAME...]", Short: "Remove providers, and revoke their tokens", Min: 1, Max: -1,
-			Run: s.ForEach((*client.Client).RemoveProvider),
+			Name: "rm", Aliases: []string{"remove"}, Operands: "NAME [NAME...]", Short: "Remove providers, and revoke their logins and what those have created", Min: 1, Max: -1,
+			Run: s.Each(func(ctx context.Context, api *client.Client, name string) error {
+				if err := confirmRevocation(ctx, s, api, name, 0); err != nil {
+					return err
+				}
+				return api.RemoveProvider(ctx, name)
+			}),
 		}},
 	}
 }
@@ -32,6 +35,7 @@ func Command(s *command.Shell) *command.Command {
 type connectionFlags struct {
 	*command.Flags
 	secretFile, caFile string
+	match              string
 	scopes             *[]string
 }
 
@@ -41,6 +45,7 @@ func newConnectionFlags() *connectionFlags {
 	f.scopes = command.AddList(f.Flags, "scope", "Request a scope besides openid")
 	f.Find("scope").Def("those of profile, email and groups that the issuer offers")
 	f.Text(&f.caFile, "ca-file", "PEM file with the authority of the issuer's certificate").Def("the system's authorities")
+	f.Choice(&f.match, "match", "Apply the first rule that matches a user, or all", string(access.MatchFirst), string(access.MatchAll))
 	return f
 }
 
@@ -55,6 +60,7 @@ func (f *connectionFlags) read(s *command.Shell) (u access.ProviderUpdate, _ err
 	var errSecret, errCA error
 	u.ClientSecret, errSecret = readFile("client-secret-file", f.secretFile)
 	u.CACert, errCA = readFile("ca-file", f.caFile)
+	u.Match = access.Match(f.match)
 	if f.Changed("scope") {
 		u.Scopes = f.scopes
 	}
@@ -65,6 +71,7 @@ func create(s *command.Shell) *command.Command {
 	var spec access.ProviderSpec
 	var isGitHub, isGitLab bool
 	f := newConnectionFlags()
+	f.Find("match").Def("first")
 	f.Text(&spec.Issuer, "issuer", "URL of the issuer; for a self-hosted CI system, add --github or --gitlab")
 	f.Text(&spec.ClientID, "client-id", "ID of the client that is registered with the issuer")
 	f.Toggle(&isGitHub, "github", "Accept the jobs of GitHub Actions")
@@ -81,6 +88,7 @@ func create(s *command.Shell) *command.Command {
 		spec.ClientSecret = *cmp.Or(connection.ClientSecret, new(""))
 		spec.CACert = *cmp.Or(connection.CACert, new(""))
 		spec.Scopes = *f.scopes
+		spec.Match = connection.Match
 		created, err := api.CreateProvider(ctx, spec)
 		if err != nil {
 			return command.NeedsUpgrade(err, "providers")
@@ -145,7 +153,7 @@ func update(s *command.Shell) *command.Command {
 		return nil
 	}
 	return &command.Command{
-		Name: "update", Operands: "[OPTIONS] NAME", Short: "Change the client secret, the scopes or the authority of a provider",
+		Name: "update", Operands: "[OPTIONS] NAME", Short: "Change the client secret, the scopes, the authority or the matching of a provider",
 		Flags: f.Flags, Min: 1, Max: 1, Run: s.Connected(run),
 	}
 }
@@ -162,54 +170,6 @@ func list(s *command.Shell) *command.Command {
 			}
 			s.Report(providers)
 			return format.Write(s.Out, format.Providers(), l.Format, l.Quiet, format.ProviderRows(providers, l.Quiet))
-		}),
-	}
-}
-
-func allow(s *command.Shell) *command.Command {
-	var rule access.Rule
-	f := &command.Flags{}
-	f.Func(func(text string) error {
-		name, pattern, _ := strings.Cut(text, "=")
-		if name == "" || pattern == "" {
-			return errors.New("must be NAME=VALUE, such as groups=shop")
-		}
-		rule.Claims = append(rule.Claims, access.Claim{Name: name, Pattern: pattern})
-		return nil
-	}, "list", "claim", "Require a claim as NAME=VALUE; the value may have * and ?")
-	var before string
-	f.Text(&before, "before", "Number of the rule that this one precedes").Def("it is the last")
-	rights := token.AddRoleFlags(f)
-	run := func(ctx context.Context, api *client.Client, args []string) error {
-		request, err := rights.Request(args[0])
-		if err != nil {
-			return err
-		}
-		rule.Rights = request.Rights
-		p, err := api.AddRule(ctx, args[0], rule, before)
-		if err != nil {
-			return err
-		}
-		added := slices.MaxFunc(p.Rules, func(a, b access.Rule) int { return cmp.Compare(a.ID, b.ID) })
-		fmt.Fprintf(s.Out, "Added rule %d to provider %s.\n", added.ID, p.Name)
-		return nil
-	}
-	return &command.Command{
-		Name: "allow", Operands: "[OPTIONS] PROVIDER", Short: "Give a role to those who have certain claims",
-		Long:  "A rule matches if all its claims do. Only the first rule that matches applies, so specific rules must precede general ones.",
-		Flags: f, Min: 1, Max: 1, Run: s.Connected(run),
-	}
-}
-
-func disallow(s *command.Shell) *command.Command {
-	return &command.Command{
-		Name: "disallow", Operands: "PROVIDER RULE", Short: "Remove a rule by its number, and revoke its tokens", Min: 2, Max: 2,
-		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
-			if err := api.RemoveRule(ctx, args[0], args[1]); err != nil {
-				return err
-			}
-			fmt.Fprintf(s.Out, "Removed rule %s of provider %s, and revoked its tokens.\n", args[1], args[0])
-			return nil
 		}),
 	}
 }

@@ -1,0 +1,49 @@
+package api
+
+import (
+	"fmt"
+	"net/http"
+
+	"shoal/api"
+	"shoal/api/access"
+	"shoal/internal/apierr"
+	"shoal/internal/id"
+	"shoal/manager/authz"
+	"shoal/raftstore/state"
+)
+
+// CertificateHandler issues certificates without a role as an admin's credentials. It passes a request to
+// irrevocable unless that asks for such a one, or its caller could otherwise outlast their own revocation.
+func (a *API) CertificateHandler(irrevocable http.Handler) http.Handler {
+	return a.handle("POST /shoal/v1/certificates", func(w http.ResponseWriter, r *http.Request) error {
+		isRevocable, err := boolParam(r, "revocable")
+		if err != nil {
+			return err
+		}
+		isRevocable = isRevocable && a.config.Store.View().HasLevel(state.LevelCredentials)
+		if isRevocable || authz.CallerOf(r.Context()).Credential != "" {
+			return withBody(a.createCertificate)(w, r)
+		}
+		irrevocable.ServeHTTP(w, r)
+		return nil
+	})
+}
+
+func (a *API) createCertificate(w http.ResponseWriter, r *http.Request, in api.ClientRequest, body []byte) error {
+	if len(in.CSR) == 0 {
+		return apierr.Invalid("field CSR: expected a certificate signing request in PEM")
+	}
+	request := access.CreateRequest{Name: in.Name, Rights: access.Rights{Role: access.Admin}, CSR: in.CSR}
+	v := a.config.Store.View()
+	if v.CredentialByName(in.Name) != nil { // a renewal, which must not end the old one
+		request.Name = fmt.Sprintf("%.55s-%.8s", in.Name, id.New())
+	}
+	if request.Name != in.Name && v.HasLevel(state.LevelOwners) { // so that the name still finds it
+		request.Owner = in.Name
+	}
+	out, err := a.createCredential(r, request, body)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, api.ClientResponse{Certificate: out.Certificate, RootCert: out.RootCert, Credential: out.Name})
+}

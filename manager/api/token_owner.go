@@ -1,0 +1,41 @@
+package api
+
+import (
+	"net/http"
+	"strings"
+
+	"shoal/api/access"
+	"shoal/internal/apierr"
+	"shoal/internal/plain"
+	"shoal/manager/authz"
+	"shoal/manager/internal/rules/lineage"
+	"shoal/raftstore/state"
+)
+
+func checkOwner(owner string) error {
+	const maxBytes = 200
+	if owner == "" || plain.Line(strings.TrimSpace(owner), maxBytes) != owner {
+		return apierr.Invalid("invalid owner %.80q: use a name or an e-mail address of at most %d bytes", owner, maxBytes)
+	}
+	return nil
+}
+
+func transferToken(v *state.View, r *http.Request, update access.UpdateRequest) ([]state.Change, error) {
+	return lineage.PlanTransfer(v, pathRef(r), authz.CallerOf(r.Context()), update.Owner)
+}
+
+func (a *API) removeTokensOf(w http.ResponseWriter, r *http.Request) error {
+	owner := r.URL.Query().Get("owner")
+	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+		changes := lineage.Revoke(v, func(c access.Credential) bool { return c.BelongsTo(owner) })
+		if len(changes) == 0 {
+			return nil, outcome{}, apierr.NotFound("owner", owner)
+		}
+		var names []string
+		for _, c := range changes {
+			names = append(names, c.Name(v))
+		}
+		response, err := encode(names)
+		return changes, outcome{http.StatusOK, response}, err
+	})
+}
