@@ -38,7 +38,7 @@ func Fit(ctx context.Context, client clusterReader, spec *stackspec.Spec, hooks 
 		return warnings, err
 	}
 	status, err := client.ListRoutes(ctx)
-	return append(warnings, dropForbiddenRoutes(spec, caller.Rights, status.Routes)...), err
+	return append(warnings, dropForbiddenRoutes(spec, caller.For(spec.Services[0].Labels[stackspec.Label]), status.Routes)...), err
 }
 
 func fitPriorities(ctx context.Context, client clusterReader, services []*stackspec.Service) (warnings []string, err error) {
@@ -47,7 +47,7 @@ func fitPriorities(ctx context.Context, client clusterReader, services []*stacks
 		return nil, nil
 	}
 	caller, err := client.Whoami(ctx)
-	if err != nil || caller.Has(access.Priority) {
+	if err != nil || caller.For(services[0].Labels[stackspec.Label]).Has(access.Priority) {
 		return nil, err
 	}
 	for _, s := range services {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -16,6 +17,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
+	"shoal/manager/internal/rules/reference"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -30,9 +32,11 @@ func Admit(v *state.View, rights *access.Rights, changes []state.Change) error {
 	if err := draft.Add(changes); err != nil {
 		return err
 	}
-	a := &admission{rights: *rights, before: v, after: draft.View()}
+	a := newAdmission(v, *rights)
+	a.after = draft.View()
 	for _, c := range changes {
 		if c.Kind() != state.KindRequest {
+			a.rights = rights.For(a.stackOfChange(c))
 			a.change(c)
 		}
 	}
@@ -46,7 +50,13 @@ func CheckExec(v *state.View, rights access.Rights, t *state.Task) error {
 	if r == nil {
 		return apierr.Denied("the spec of task %s is no longer stored, so only an admin may access it", t.ID)
 	}
-	a := &admission{rights: rights, before: v, after: v, subject: "service " + r.Spec.Name}
+	stack, _ := StackOf(v, t)
+	a := newAdmission(v, rights.For(stack))
+	a.subject = "service " + r.Spec.Name
+	if !a.owns(v, t) {
+		return a.err()
+	}
+	a.adminOnly(state.KindService, cmp.Or(r.Spec.Labels[stackspec.OneOffLabel], r.Spec.Name), stack)
 	a.sourceLabel(r.Spec.Labels)
 	a.containers(&r.Spec, r.Run)
 	return a.err()
@@ -54,7 +64,8 @@ func CheckExec(v *state.View, rights access.Rights, t *state.Task) error {
 
 // CheckOwner refuses any change to an object that is out of scope, or only shared.
 func CheckOwner(v *state.View, rights access.Rights, o state.Object) error {
-	a := &admission{rights: rights, before: v, after: v, subject: describe(v, state.Put(o))}
+	a := newAdmission(v, rights.Deploying())
+	a.subject = describe(v, state.Put(o))
 	a.owns(v, o)
 	return a.err()
 }
@@ -74,7 +85,7 @@ func describe(v *state.View, c state.Change) string {
 // CheckStack refuses a stack or release that is out of scope.
 func CheckStack(rights access.Rights, name string) error {
 	if !rights.Covers(name) {
-		return apierr.Denied("stack %s is out of scope: this credential is limited to %s", name, strings.Join(rights.Stacks, ", "))
+		return apierr.Denied("stack %s is out of scope: this credential is limited to %s", name, strings.Join(rights.Patterns(), ", "))
 	}
 	return nil
 }
@@ -87,6 +98,25 @@ type admission struct {
 	reasons       []string
 	causes        []apierr.Cause  // the reasons, for clients that add files and lines
 	defined       *stackspec.Spec // objects that a release creates later
+
+	references, clusterReferences func() []reference.Reference // in before
+}
+
+func newAdmission(v *state.View, rights access.Rights) *admission {
+	return &admission{
+		rights: rights, before: v, after: v,
+		references:        sync.OnceValue(func() []reference.Reference { return reference.All(v) }),
+		clusterReferences: sync.OnceValue(func() []reference.Reference { return reference.OfCluster(v) }),
+	}
+}
+
+func (a *admission) stackOfChange(c state.Change) (stack string) {
+	if c.Object() != nil {
+		stack, _ = StackOf(a.after, c.Object())
+	} else {
+		stack, _ = StackOf(a.before, a.before.Object(c.Kind(), c.Key()))
+	}
+	return stack
 }
 
 func (a *admission) refuse(format string, args ...any) { a.refuseAt("", format, args...) }
@@ -130,10 +160,10 @@ func (a *admission) change(c state.Change) {
 	case *state.Network:
 		a.network(o.Spec.Name, o.NodeLocal)
 	case *state.Secret:
-		a.name(o.Spec.Name)
+		a.referable(state.KindSecret, o.Spec.Annotations)
 		a.require(access.Privileged, o.Spec.Driver != nil, "a secret driver")
 	case *state.Config:
-		a.name(o.Spec.Name)
+		a.referable(state.KindConfig, o.Spec.Annotations)
 	case *state.VolumeClaim:
 		a.claim(&o.Spec)
 	case *state.VolumeOperation:
@@ -152,20 +182,13 @@ func (a *admission) owns(v *state.View, o state.Object) bool {
 	case !ok:
 		a.refuse("only an admin of the whole cluster may change it")
 	case a.rights.CanDeploy(stack):
-		return true
+		return !a.adminOnly(o.Kind(), state.Put(o).Name(v), stack)
 	case stack == "" && a.before.Object(o.Kind(), o.Key()) == nil:
-		a.refuse("it must belong to a stack in scope (%s): add --label %s=STACK", strings.Join(a.rights.Stacks, ", "), stackspec.Label)
+		a.refuse("it must belong to a stack in scope (%s): add --label %s=STACK", strings.Join(a.rights.Patterns(), ", "), stackspec.Label)
 	default:
-		a.refuse("this credential may change only objects of %s", strings.Join(a.rights.Stacks, ", "))
+		a.refuse("this credential may change only objects of %s", strings.Join(a.rights.Patterns(), ", "))
 	}
 	return false
-}
-
-// name keeps callers from taking names that another stack would give its objects.
-func (a *admission) name(name string) {
-	if stack := stackOfName(a.after, name); a.after.HasStack(stack) && !a.rights.Covers(stack) {
-		a.refuse("names that start with %s_ are reserved for another stack", stack)
-	}
 }
 
 // sourceLabel refuses what is part of a Git source, or would pass for that.
@@ -179,7 +202,7 @@ func (a *admission) sourceLabel(labels map[string]string) {
 func (a *admission) service(s *state.Service) {
 	old := a.before.Service(s.ID)
 	if old == nil {
-		a.name(s.Spec.Name)
+		a.referable(state.KindService, s.Spec.Annotations)
 		a.name(strings.ToLower(s.Spec.Name)) // service names ignore case
 	}
 	if old == nil || !sameWorkload(old.Spec, s.Spec, a.before.RunOf(old), a.after.RunOf(s)) {
@@ -279,7 +302,7 @@ func (a *admission) content(c *appspec.Content) {
 	}
 	for _, s := range services {
 		a.subject = "service " + s.Name
-		a.name(s.Name)
+		a.referable(state.KindService, s.Annotations)
 		a.sourceLabel(s.Labels)
 		a.containers(&s.ServiceSpec, s.Run)
 		stored := state.Service{Service: swarm.Service{Spec: s.ServiceSpec}, Autoscale: s.Autoscale, Routes: s.Routes, Strategy: s.Strategy}
@@ -294,13 +317,13 @@ func (a *admission) content(c *appspec.Content) {
 	}
 	for _, s := range c.Spec.Secrets {
 		a.subject = "secret " + s.Name
-		a.name(s.Name)
+		a.referable(state.KindSecret, s.Annotations)
 		a.sourceLabel(s.Labels)
 		a.require(access.Privileged, s.Driver != nil, "a secret driver")
 	}
 	for _, config := range c.Spec.Configs {
 		a.subject = "config " + config.Name
-		a.name(config.Name)
+		a.referable(state.KindConfig, config.Annotations)
 	}
 	for i := range c.Spec.Claims {
 		a.subject = "volume " + c.Spec.Claims[i].Name

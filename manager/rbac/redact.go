@@ -22,8 +22,8 @@ const hiddenChanged = "(hidden, since changed)"
 
 // redactor returns copies of objects without the values that a caller may not see.
 type redactor struct {
-	v      *state.View
-	viewer bool
+	v            *state.View
+	isOnlyViewed func(state.Object) bool
 	// copies maps each object to its copy, because queries compare objects by address.
 	copies sync.Map
 }
@@ -32,7 +32,7 @@ func (r *redactor) show(object state.Object) state.Object {
 	switch object.(type) {
 	case *state.VolumeClass, *state.PersistentVolume: // their options may hold an admin's passwords
 	case *state.Service, *state.Revision, *state.StackRevision, *state.Config, *state.ReleaseContent:
-		if !r.viewer {
+		if !r.isOnlyViewed(object) {
 			return object
 		}
 	default:

@@ -12,7 +12,34 @@ import (
 	"shoal/api/autoscale"
 	"shoal/api/stackspec"
 	"shoal/manager/query"
+	"shoal/raftstore/state"
 )
+
+// CheckReferences refuses routes in a request that use what the holder of rights may not. Unlike Admit, it
+// needs no plan, which reads those objects. nil rights are unrestricted.
+func CheckReferences(v *state.View, rights *access.Rights, spec stackspec.Spec) error {
+	if rights == nil {
+		return nil
+	}
+	a := newAdmission(v, *rights)
+	a.defined = &spec
+	for _, s := range spec.Services {
+		a.subject = "service " + s.Name
+		a.rights = rights.For(s.Labels[stackspec.Label])
+		for _, r := range a.changedRoutes(asStored(v, s)) {
+			a.routeReferences(r)
+		}
+	}
+	return a.err()
+}
+
+// asStored returns the service that an update with spec would store, as far as its routes go.
+func asStored(v *state.View, spec stackspec.Service) *state.Service {
+	s := query.Deref(v.ServiceByName(spec.Name))
+	s.Spec = spec.ServiceSpec
+	s.SetSettings(spec.Settings)
+	return &s
+}
 
 // use checks a reference from a service to an object of a stack.
 func (a *admission) use(kind access.Kind, name, stack string) {
@@ -29,6 +56,9 @@ func (a *admission) useValue(kind query.ValueKind, id, name string) {
 		stack, isOfStacks := stackOfLabels(x.Spec.Labels)
 		if !isOfStacks {
 			a.refuse("%s %s belongs to a Git source", kind, x.Spec.Name)
+		}
+		if a.rights.Covers(stack) && !a.rights.Shares(access.Kind(kind), x.Spec.Name) {
+			a.adminOnly(state.Kind(kind), x.Spec.Name, stack)
 		}
 		a.use(access.Kind(kind), x.Spec.Name, stack)
 	}

@@ -13,13 +13,8 @@ import (
 
 // routes checks the routes that s gains or changes. A host belongs to the stacks that route it.
 func (a *admission) routes(s *state.Service) {
-	old := query.Deref(a.before.ServiceByName(s.Spec.Name))
-	had := old.ActiveRoutes
-	unchanged := slices.Concat(had, activeOwnRoutes(a.before, &old))
-	for _, r := range query.OwnRoutes(a.before, s) { // an invalid label gives none; a skipped route could become active later
-		if slices.ContainsFunc(unchanged, func(o ingress.Route) bool { return reflect.DeepEqual(r, o) }) {
-			continue
-		}
+	had := query.Deref(a.before.ServiceByName(s.Spec.Name)).ActiveRoutes
+	for _, r := range a.changedRoutes(s) {
 		a.routeReferences(r)
 		matched := slices.ContainsFunc(had, func(o ingress.Route) bool { return o.Match() == r.Match() && o.Weight == r.Weight })
 		switch {
@@ -30,8 +25,32 @@ func (a *admission) routes(s *state.Service) {
 			a.refuse("a route for %s requires the grant host:%[1]s", r.Host)
 		case a.routedByAnotherStack(r.Host, s.Spec.Labels[stackspec.Label]):
 			a.refuse("the host %s or its wildcard belongs to another stack, and only an admin of the whole cluster may share it", r.Host)
+		case r.IsRouter() && a.coversForeignRouter(r.Host):
+			a.refuse("a router for %s could restrict the routers of another stack, so only an admin of the whole cluster may add it", r.Host)
 		}
 	}
+}
+
+// changedRoutes includes skipped routes, which could become active later. An invalid label gives none.
+func (a *admission) changedRoutes(s *state.Service) []ingress.Route {
+	old := query.Deref(a.before.ServiceByName(s.Spec.Name))
+	unchanged := slices.Concat(old.ActiveRoutes, activeOwnRoutes(a.before, &old))
+	return slices.DeleteFunc(query.OwnRoutes(a.before, s), func(r ingress.Route) bool {
+		return slices.ContainsFunc(unchanged, func(o ingress.Route) bool { return reflect.DeepEqual(r, o) })
+	})
+}
+
+func (a *admission) coversForeignRouter(host string) bool {
+	if !strings.HasPrefix(host, "*.") {
+		return false
+	}
+	isCovered := func(r ingress.Route) bool { return r.IsRouter() && ingress.Wildcard(r.Host) == host }
+	for s := range a.before.ServicesRouted() {
+		if !a.rights.CanDeploy(s.Spec.Labels[stackspec.Label]) && slices.ContainsFunc(s.ActiveRoutes, isCovered) {
+			return true
+		}
+	}
+	return false
 }
 
 // activeOwnRoutes returns the active routes of s as they are without the cluster's shared options, which an admin has chosen.

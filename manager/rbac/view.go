@@ -13,7 +13,12 @@ func View(v *state.View, rights *access.Rights) *state.View {
 	if rights == nil {
 		return v
 	}
-	scope, redactor := scope{v, *rights}, &redactor{v: v, viewer: rights.Role == access.Viewer}
+	deployable := scope{v, rights.Deploying()}
+	isOnlyViewed := func(o state.Object) bool {
+		isOfViewedScope := len(rights.Also) > 0 && !deployable.visible(o)
+		return rights.Role == access.Viewer || isOfViewedScope
+	}
+	scope, redactor := scope{v, *rights}, &redactor{v: v, isOnlyViewed: isOnlyViewed}
 	return v.Filtered(func(o state.Object) state.Object {
 		if !scope.visible(o) {
 			return nil

@@ -145,7 +145,7 @@ func rightsFor(ctx context.Context, api *client.Client, p *compose.Project) (acc
 	if errdefs.IsNotFound(err) { // a manager without roles
 		return admin, nil
 	}
-	return caller.Rights, err
+	return caller.For(p.Name), err
 }
 
 // diffFiles shows what the files say in another way than what runs.

@@ -113,6 +113,7 @@ func startRemoval(ctx context.Context, s *command.Shell, api *client.Client, nam
 		return nil, err
 	}
 	warnOfRelease(ctx, s, api, name)
+	s.Warn(had.UsedBy)
 	printRemoved(s, verb, had, volumes)
 	if o.dryRun {
 		return nil, nil

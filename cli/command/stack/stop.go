@@ -12,7 +12,12 @@ import (
 )
 
 func stackStop(s *command.Shell) *command.Command {
-	c := transitionCommand(s, (*client.Client).StopStack, stopOutcome)
+	stop := func(api *client.Client, ctx context.Context, name string) (stackspec.Stack, error) {
+		running, _ := api.InspectStack(ctx, name) // the stop fails too
+		s.Warn(running.UsedBy)
+		return api.StopStack(ctx, name)
+	}
+	c := transitionCommand(s, stop, stopOutcome)
 	c.Name = "stop"
 	c.Short = "Stop the tasks and schedules of a stack or release"
 	c.Long = "Stops dependent services first. Replica counts, volumes and addresses are kept, and the missing tasks are no problem.\n" +

@@ -27,6 +27,7 @@ import (
 	"shoal/manager/internal/controllers/oneoff"
 	"shoal/manager/internal/controllers/problem"
 	"shoal/manager/internal/controllers/promoter"
+	"shoal/manager/internal/controllers/referent"
 	"shoal/manager/internal/rules/quota"
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
@@ -100,6 +101,7 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 		"reaper":        garbage.Run,
 		"git-sources":   gitsource.Controller(store),
 		"git-contacts":  handlers.GitContacts.Run,
+		"references":    referent.Controller(store),
 		"logins":        login.Expiry(store),
 		"one-offs":      leases.Run,
 		"cron":          jobs.Run,
