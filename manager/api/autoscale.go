@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"shoal/api/autoscale"
 	"shoal/manager/control"
+	"shoal/manager/internal/rules/quota"
 	"shoal/manager/query"
 	"shoal/manager/validate"
 	"shoal/raftstore/state"
@@ -38,6 +40,9 @@ func (a *API) presentAutoscaler(v *state.View, s *state.Service) autoscale.Statu
 	}
 	status := query.PresentAutoscaler(v, s, last, time.Now())
 	status.Warnings = control.SplitWarnings(v, s)
+	if allowed, reason := quota.Replicas(v.Whole(), s, int(query.Deref(s.AutoscalePolicy()).Min)); reason != "" {
+		status.Warnings = append(status.Warnings, fmt.Sprintf("service %s can have only %d replicas, which is below its minimum: %s", s.Spec.Name, allowed, reason))
+	}
 	return status
 }
 

@@ -2,6 +2,7 @@
 package quota
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +10,11 @@ import (
 	"strconv"
 
 	"github.com/docker/cli/opts"
+	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
 	"shoal/api/quotaspec"
+	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/option"
@@ -29,7 +32,7 @@ func Command(s *command.Shell) *command.Command {
 }
 
 const setHelp = `Changes only the values that are given; 0 removes one. All quotas that cover a stack apply, and the smallest default wins.
-A request that would exceed a quota is refused as a whole. Rollbacks and replacements always pass, and nothing that runs is stopped.
+A request that would exceed a quota is refused as a whole. Rollbacks and replacements can exceed it, and nothing that runs is stopped.
 Defaults apply to new services, and to others when their tasks are next updated.`
 
 // setOptions holds what the flags change in a quota.
@@ -110,8 +113,38 @@ func (o *setOptions) run(ctx context.Context, s *command.Shell, api *client.Clie
 		return err
 	}
 	s.Warn(status.Warnings)
+	if spec.Defaults.LimitMemory > 0 {
+		s.Warn(limitWarnings(ctx, api, spec))
+	}
 	fmt.Fprintln(s.Out, name)
 	return nil
+}
+
+// limitWarnings names the services whose tasks would be killed with the default memory limit.
+func limitWarnings(ctx context.Context, api *client.Client, q quotaspec.Spec) (warnings []string) {
+	services, errServices := api.ServiceList(ctx, swarm.ServiceListOptions{})
+	usages, errUsage := api.ServiceUsage(ctx)
+	if err := cmp.Or(errServices, errUsage); err != nil {
+		return []string{"cannot compare the default memory limit with what services use: " + err.Error()}
+	}
+	used := map[string]int64{}
+	for _, u := range usages {
+		for _, t := range u.Tasks {
+			if t.Used != nil {
+				used[u.ID] = max(used[u.ID], t.Used.MemoryBytes)
+			}
+		}
+	}
+	for _, s := range services {
+		resources := cmp.Or(s.Spec.TaskTemplate.Resources, &swarm.ResourceRequirements{})
+		hasOwnLimit := cmp.Or(resources.Limits, &swarm.Limit{}).MemoryBytes > 0
+		limit := max(q.Defaults.LimitMemory, cmp.Or(resources.Reservations, &swarm.Resources{}).MemoryBytes)
+		if q.Covers(s.Spec.Labels[stackspec.Label]) && !hasOwnLimit && used[s.ID] > limit {
+			warnings = append(warnings, fmt.Sprintf("service %s uses %s of memory, and gets the limit %s at its next update: give it its own limit first",
+				s.Spec.Name, quotaspec.Memory.Format(used[s.ID]), quotaspec.Memory.Format(limit)))
+		}
+	}
+	return warnings
 }
 
 func list(s *command.Shell) *command.Command {

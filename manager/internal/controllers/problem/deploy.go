@@ -33,7 +33,9 @@ func failedDeploys(f facts) (found []condition) {
 				c.summary = "the deploy of commit " + commit + " to stack " + failure.Stack + " failed"
 			}
 			c.fix = "shoal service failures --logs --stack " + failure.Stack
-			if f.view.Stack(failure.Stack) != nil && isEmpty(f.view, failure.Stack) {
+			if failedCommit(f.view, failure.Stack, failure.Revision) != "" {
+				c.fix += ` # then push a correction or the missing image, or run "shoal git sync ` + failure.Stack + `"`
+			} else if f.view.Stack(failure.Stack) != nil && isEmpty(f.view, failure.Stack) {
 				c.fix += ` # then deploy again, or run "shoal stack rm ` + failure.Stack + `"`
 			}
 			c.notice = f.view.Stack(failure.Stack) == nil && f.view.Release(failure.Stack) == nil // nothing is left that could recover

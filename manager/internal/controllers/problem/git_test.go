@@ -20,9 +20,9 @@ func putSource(c *cluster, status gitspec.Status) {
 func (c *cluster) askForSources(ctx context.Context) {
 	for backoff.Pause(ctx, 2*time.Second) == nil {
 		for s := range c.View().GitSources() {
-			c.gitContacts.Record(c.View(), s, "user")
+			c.gitContacts.Record(c.View(), s, "user", time.Now())
 			if !c.current().isSourceStuck {
-				c.gitContacts.Record(c.View(), s, s.CredentialID)
+				c.gitContacts.Record(c.View(), s, s.CredentialID, time.Now())
 			}
 		}
 	}

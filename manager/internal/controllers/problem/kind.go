@@ -73,6 +73,8 @@ func clusterKinds() []kind {
 		{name: notify.FailoverImpossible, find: impossibleFailovers, severity: warning, state: "cannot fail over", check: "volumes"},
 		{name: notify.VolumeFailedOver, find: pastFailovers, severity: warning},
 		{name: notify.ClusterRestored, find: pastRestore, severity: warning},
+		{name: notify.AccessUnconfirmed, find: unconfirmedAccess, severity: warning, state: "unconfirmed", check: "access"},
+		{name: notify.QuotaExceeded, find: exceededQuotas, severity: warning, state: "exceeded", check: "quotas"},
 		{name: notify.ControllerFailing, find: failingControllers, severity: warning, state: "failing", check: "controllers"},
 		{name: notify.DestinationFailing, find: failingDestinations, severity: warning, state: "failing", check: "notifications"},
 	}

@@ -106,7 +106,7 @@ func show(p api.Problem, rights *access.Rights) (_ api.Problem, isVisible bool) 
 	switch {
 	case rights == nil || rights.Unrestricted():
 		return p, true
-	case p.Object.Type == api.ObjectDestination: // only admins may read about its server
+	case p.Object.Type == api.ObjectDestination, p.Kind == notify.AccessUnconfirmed: // only admins may read about servers and credentials
 		p.Cause = ""
 	case isShared(p) && !rights.Covers(""): // its cause may name other stacks
 		p.Cause = ""

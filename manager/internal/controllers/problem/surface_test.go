@@ -35,7 +35,7 @@ type scenario struct {
 
 func scenarios() []scenario {
 	return slices.Concat(nodeScenarios(), pathScenarios(), serviceScenarios(), jobScenarios(), routeScenarios(), certificateScenarios(), volumeScenarios(), gitScenarios(),
-		updateScenarios(), waitScenarios())
+		updateScenarios(), waitScenarios(), accessScenarios())
 }
 
 func TestEveryKindHasAScenario(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/api/appspec"
 	"shoal/api/quotaspec"
 	"shoal/internal/apierr"
 	"shoal/manager/query"
@@ -17,10 +16,32 @@ import (
 
 // Admit refuses changes that raise a request above a quota. Rollbacks pass, and so does whatever adds nothing.
 func Admit(v *state.View, changes []state.Change) error {
-	if !slices.ContainsFunc(changes, isCounted) || slices.ContainsFunc(changes, func(c state.Change) bool { return isRollback(v, c) }) {
+	if query.IsRollback(v, changes) {
 		return nil
 	}
-	if !mayHaveQuota(v, changes) {
+	return admit(v, changes, check)
+}
+
+// AdmitLimited is Admit for a limited user, who could otherwise multiply a quota by rolling back one stack after another.
+func AdmitLimited(v *state.View, changes []state.Change) error {
+	if query.IsRollback(v, changes) {
+		return admit(v, changes, checkRollback)
+	}
+	return admit(v, changes, check)
+}
+
+// checkRollback adds a fault for each resource that exceeds its limit already, and would grow.
+func checkRollback(q quotaspec.Spec, before, after usage, faults *apierr.List) {
+	for _, r := range quotaspec.Resources() {
+		if isOver(q, r, before.total) && r.Get(after.total) > r.Get(before.total) {
+			faults.Add("quota", q.Name, apierr.Conflict(`%s, and the rollback would raise that to %s: free some of what "shoal quota ls" shows, or ask an admin to roll back`,
+				describeUsage(q, r, before.total), r.Format(r.Get(after.total))))
+		}
+	}
+}
+
+func admit(v *state.View, changes []state.Change, check func(q quotaspec.Spec, before, after usage, faults *apierr.List)) error {
+	if !slices.ContainsFunc(changes, isCounted) || !mayHaveQuota(v, changes) {
 		return nil
 	}
 	draft := state.NewDraft(v)
@@ -45,18 +66,6 @@ func isCounted(c state.Change) bool {
 	switch c.Object().(type) {
 	case *state.Service, *state.VolumeClaim, *state.Release, *state.JobRun:
 		return true
-	}
-	return false
-}
-
-func isRollback(v *state.View, c state.Change) bool {
-	switch o := c.Object().(type) {
-	case *state.Revision:
-		return o.RollbackTo != 0 && v.Revision(o.ServiceID, o.Number) == nil
-	case *state.StackRevision:
-		return o.RollbackTo != 0 && v.StackRevision(o.Stack, o.Number) == nil
-	case *state.Release:
-		return o.Operation.Type == appspec.OpRollback
 	}
 	return false
 }

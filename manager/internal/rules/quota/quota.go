@@ -39,9 +39,9 @@ func List(v *state.View, rights *access.Rights) []quotaspec.Status {
 	stacks := slices.DeleteFunc(v.StackNames(), func(name string) bool { return !scope.Covers(name) })
 	list := []quotaspec.Status{}
 	for q := range v.Quotas() {
-		sharesStacks := slices.ContainsFunc(slices.Concat(stacks, scope.Stacks), q.Spec.Covers) || slices.ContainsFunc(q.Spec.Stacks, scope.Covers)
-		if len(scope.Stacks) == 0 || sharesStacks {
-			list = append(list, Describe(v, q.Spec, len(scope.Stacks) == 0))
+		sharesStacks := slices.ContainsFunc(slices.Concat(stacks, scope.Patterns()), q.Spec.Covers) || slices.ContainsFunc(q.Spec.Stacks, scope.Covers)
+		if scope.Covers("") || sharesStacks {
+			list = append(list, Describe(v, q.Spec, scope.Covers("")))
 		}
 	}
 	for _, stack := range stacks {
@@ -59,13 +59,11 @@ func Describe(v *state.View, q quotaspec.Spec, showsNames bool) quotaspec.Status
 	u := usageOf(v, q)
 	status := quotaspec.Status{Spec: q, Used: u.total, Warnings: defaultWarnings(v, q, u)}
 	for _, r := range quotaspec.Resources() {
-		limit := r.Get(q.Limits)
-		if limit == 0 {
+		if r.Get(q.Limits) == 0 {
 			continue
 		}
-		if used := r.Get(u.total); used > limit {
-			status.Warnings = append(status.Warnings, fmt.Sprintf("quota %s: %s is %s of %s; nothing is stopped, and nothing may be added",
-				q.Name, r, r.Format(used), r.Format(limit)))
+		if isOver(q, r, u.total) {
+			status.Warnings = append(status.Warnings, fmt.Sprintf("quota %s: %s; nothing is stopped, and nothing may be added", q.Name, describeUsage(q, r, u.total)))
 		}
 		var uncounted []string
 		for _, s := range sortedSubjects(u) {
@@ -96,4 +94,23 @@ func defaultWarnings(v *state.View, q quotaspec.Spec, now usage) (warnings []str
 		warnings = append(warnings, excess(q, r, total)+" with the defaults, so updates can be refused: lower the default, or raise the quota")
 	}
 	return warnings
+}
+
+func isOver(q quotaspec.Spec, r quotaspec.Resource, used quotaspec.Amounts) bool {
+	return r.Get(q.Limits) > 0 && r.Get(used) > r.Get(q.Limits)
+}
+
+func describeUsage(q quotaspec.Spec, r quotaspec.Resource, used quotaspec.Amounts) string {
+	return fmt.Sprintf("%s is %s of %s", r, r.Format(r.Get(used)), r.Format(r.Get(q.Limits)))
+}
+
+// Excess describes each limit of a quota that its stacks exceed.
+func Excess(v *state.View, q quotaspec.Spec) (limits []string) {
+	used := usageOf(v, q).total
+	for _, r := range quotaspec.Resources() {
+		if isOver(q, r, used) {
+			limits = append(limits, describeUsage(q, r, used))
+		}
+	}
+	return limits
 }

@@ -94,8 +94,8 @@ func usageOf(v *state.View, q quotaspec.Spec) usage {
 func storedRequests(v *state.View, q quotaspec.Spec) map[string]map[subject]request {
 	byStack := map[string]map[subject]request{}
 	add := func(o state.Object, s subject, count func() request) {
-		stack, _ := rbac.StackOf(v, o)
-		if !q.Covers(stack) {
+		stack, isOfUsers := rbac.StackOf(v, o) // the service of a Git source is the cluster's
+		if !isOfUsers || !q.Covers(stack) {
 			return
 		}
 		if byStack[stack] == nil {
