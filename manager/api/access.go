@@ -18,9 +18,9 @@ import (
 	"shoal/raftstore/state"
 )
 
-func (a *API) withinScope(resource route.Resource, next handler) handler {
+func (a *API) withinScope(rt route.Route, next handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if err := a.checkTarget(r, resource); err != nil {
+		if err := a.checkTarget(r, rt); err != nil {
 			return err
 		}
 		return next(w, r)
@@ -29,13 +29,17 @@ func (a *API) withinScope(resource route.Resource, next handler) handler {
 
 // checkTarget refuses a request for an object that a restricted caller may not change,
 // before its plan could reveal anything about that object.
-func (a *API) checkTarget(r *http.Request, resource route.Resource) error {
+func (a *API) checkTarget(r *http.Request, rt route.Route) error {
 	rights := authz.CallerOf(r.Context()).Rights
 	if rights == nil {
 		return nil
 	}
+	resource := rt.Resource
 	namesStack := slices.Contains([]route.Resource{route.Stacks, route.Releases, route.ReleaseValues, route.GitSources}, resource)
 	if name := r.PathValue("name"); name != "" && namesStack {
+		if !slices.Contains(rt.Roles, route.Viewer) { // a plan or a release's values are not for a stack that is only viewed
+			return rbac.CheckStack(rights.Deploying(), name)
+		}
 		return rbac.CheckStack(*rights, name)
 	}
 	ref := r.PathValue("id")
@@ -83,7 +87,7 @@ func (a *API) preview(ctx context.Context, plan func(*state.View) ([]state.Chang
 		return err
 	}
 	changes, err := plan(v.Whole())
-	if err != nil {
+	if err := checkSent(ctx, v.Whole(), changes, err); err != nil {
 		return err
 	}
 	return Admit(v.Whole(), authz.CallerOf(ctx).Rights, changes)
@@ -93,6 +97,9 @@ func (a *API) preview(ctx context.Context, plan func(*state.View) ([]state.Chang
 func Admit(v *state.View, rights *access.Rights, changes []state.Change) error {
 	if err := rbac.Admit(v, rights, changes); err != nil {
 		return err
+	}
+	if rights != nil {
+		return quota.AdmitLimited(v, changes)
 	}
 	return quota.Admit(v, changes)
 }

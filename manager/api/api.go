@@ -197,12 +197,12 @@ type Route struct {
 // Routes lists every call that the API answers.
 func (a *API) Routes() []Route {
 	var routes []Route
-	resources := map[string]route.Resource{}
+	byPattern := map[string]route.Route{}
 	for _, rt := range route.For(route.Leader) {
-		resources[rt.Pattern] = rt.Resource
+		byPattern[rt.Pattern] = rt
 	}
 	add := func(method, pattern string, h handler) {
-		h = a.withinScope(resources[method+" "+pattern], h)
+		h = a.withinScope(byPattern[method+" "+pattern], h)
 		routes = append(routes, Route{
 			Method: method, Pattern: pattern, Handler: a.handle(method+" "+pattern, h),
 			Write: method != http.MethodGet, Roles: Remote(),
@@ -256,6 +256,7 @@ func (a *API) Routes() []Route {
 	add("DELETE", "/shoal/v1/routes/{id}/maintenance", a.endHostMaintenance)
 	add("GET", "/shoal/v1/route-settings", reader(a, routeSettings))
 	add("POST", "/shoal/v1/route-settings", withBody(a.updateRouteSettings))
+	add("POST", "/shoal/v1/route-settings/plan", withBody(a.planRouteSettings))
 	add("GET", "/shoal/v1/services/{id}/revisions", inspector(a, query.FindService, query.RevisionsOf))
 	add("POST", "/shoal/v1/services/{id}/rollback", a.rollBackService)
 	add("POST", "/shoal/v1/services/{id}/run", withBody(a.createOneOff))

@@ -108,7 +108,7 @@ func (a *API) handle(name string, h handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		start := time.Now()
 		rec := &recorder{ResponseWriter: w, status: http.StatusOK}
-		err := h(rec, r)
+		err := h(rec, withSent(r))
 		LogUnknownFields(a.log, w, r)
 		switch {
 		case err == nil:
@@ -183,6 +183,7 @@ func writeBody(w http.ResponseWriter, status int, body []byte) {
 // v as it is. A field that v does not have is an error on shoal's own routes.
 // Docker's routes ignore it, as Docker does, and add a warning.
 func readJSON(w http.ResponseWriter, r *http.Request, v any) ([]byte, error) {
+	sentOf(r.Context()).Body = v
 	contentType := r.Header.Get("Content-Type")
 	if contentType == "" && r.ContentLength == 0 {
 		return nil, nil

@@ -48,6 +48,7 @@ func (a *API) write(r *http.Request, body []byte, plan writePlan) (outcome, erro
 			}
 		}
 		changes, o, err := plan(v)
+		err = checkSent(r.Context(), v, changes, err)
 		_, later := errors.AsType[notYet](err)
 		if refused = err; err != nil && repeated && !later {
 			return []state.Change{state.Put(&state.Request{ID: key, Status: httperr.Status(err), Body: httperr.Body(err)})}, nil

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"shoal/api"
 	"shoal/api/ingress"
 	"shoal/internal/apierr"
 	"shoal/internal/noderpc"
@@ -97,20 +96,6 @@ func routeSettings(v *state.View, _ *http.Request) (ingress.StoredSettings, erro
 	return stored, nil
 }
 
-// checkKeepsRouteOptions refuses routes that an older client has read and sent back without the options that it does not know.
-func checkKeepsRouteOptions(v *state.View, r *http.Request, u control.ServiceUpdate) error {
-	replacesRoutes := len(u.Spec.Routes) > 0 && !u.Rollback
-	if !replacesRoutes || r.Header.Get(api.LevelHeader) != "" || slices.ContainsFunc(u.Spec.Routes, ingress.Route.Extended) {
-		return nil
-	}
-	old, _ := query.FindService(v, u.Ref) // the plan reports the error
-	if old == nil || !slices.ContainsFunc(old.Routes, ingress.Route.Extended) {
-		return nil
-	}
-	return apierr.Precondition("service %s has route options that this client does not know, and the update would remove them: "+
-		"upgrade the client, or send the header '%s: %d' to confirm", old.Spec.Name, api.LevelHeader, state.LevelExtendedRoutes)
-}
-
 func (a *API) startHostMaintenance(w http.ResponseWriter, r *http.Request, in ingress.Maintenance, body []byte) error {
 	if err := validate.Maintenance(in); err != nil {
 		return err
@@ -139,6 +124,15 @@ func (a *API) updateRouteSettings(w http.ResponseWriter, r *http.Request, in ing
 		changes, err := control.PlanRouteSettings(v, in)
 		return changes, outcome{status: http.StatusOK}, err
 	})
+}
+
+func (a *API) planRouteSettings(w http.ResponseWriter, r *http.Request, in ingress.StoredSettings, _ []byte) error {
+	if err := validate.RouteSettings(&in); err != nil {
+		return err
+	}
+	return reader(a, func(v *state.View, _ *http.Request) (ingress.SettingsPlan, error) {
+		return control.PreviewRouteSettings(v, in)
+	})(w, r)
 }
 
 // checkFloatingAddr has the ingress nodes test a new address. All that respond must be able to hold it.

@@ -36,9 +36,6 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request, sent wireSpe
 	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
 		response := swarm.ServiceUpdateResponse{Warnings: slices.Clone(warnings)}
 		u.Warn = func(text string) { response.Warnings = append(response.Warnings, text) }
-		if err := checkKeepsRouteOptions(v, r, u); err != nil {
-			return nil, outcome{}, err
-		}
 		changes, err := control.PlanServiceUpdate(v, u)
 		if err != nil {
 			return nil, outcome{}, err

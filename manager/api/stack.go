@@ -12,6 +12,7 @@ import (
 	"shoal/manager/authz"
 	"shoal/manager/control"
 	"shoal/manager/internal/controllers/gitsource"
+	"shoal/manager/internal/rules/reference"
 	"shoal/manager/query"
 	"shoal/manager/rbac"
 	"shoal/manager/release"
@@ -47,6 +48,7 @@ func (a *API) inspectStack(w http.ResponseWriter, r *http.Request, v *state.View
 	if s == nil {
 		return apierr.NotFound("stack", r.PathValue("name"))
 	}
+	s.UsedBy = reference.UsersOfStack(v, s.Name)
 	if a.config.FailureLogs != nil {
 		s.FailureLogs = a.config.FailureLogs(s)
 	}
