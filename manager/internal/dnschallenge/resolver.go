@@ -12,6 +12,7 @@ import (
 	"github.com/miekg/dns"
 
 	"shoal/internal/backoff"
+	"shoal/internal/id"
 	"shoal/raftstore/state"
 )
 
@@ -37,17 +38,40 @@ func withPort(address string) string {
 func (s *Solver) Locate(ctx context.Context, host string) (r state.ChallengeRecord, err error) {
 	r.Name = dns.Fqdn("_acme-challenge." + strings.TrimPrefix(host, "*."))
 	for range maxAliases {
-		aliases, err := lookup[*dns.CNAME](ctx, s.resolver, r.Name, dns.TypeCNAME)
+		target, err := s.resolver.delegation(ctx, r.Name)
 		if err != nil {
 			return r, err
 		}
-		if len(aliases) == 0 {
+		if target == "" {
 			r.Zone, err = s.resolver.zoneOf(ctx, r.Name)
 			return r, err
 		}
-		r.Name = dns.CanonicalName(aliases[0].Target)
+		r.Name = target
 	}
 	return r, fmt.Errorf("the CNAME records of _acme-challenge for %s form a loop, or more than %d follow each other", host, maxAliases)
+}
+
+// delegation returns the target of a name's CNAME record, or "". A wildcard's record, which a random sibling has too,
+// delegates nothing: a record with the name itself takes its place.
+func (r resolver) delegation(ctx context.Context, name string) (string, error) {
+	target, err := r.aliasOf(ctx, name)
+	if target == "" {
+		return "", err
+	}
+	_, parent, _ := strings.Cut(name, ".")
+	common, err := r.aliasOf(ctx, id.New()+"."+parent)
+	if common == target {
+		return "", nil
+	}
+	return target, err
+}
+
+func (r resolver) aliasOf(ctx context.Context, name string) (string, error) {
+	aliases, err := lookup[*dns.CNAME](ctx, r, name, dns.TypeCNAME)
+	if len(aliases) == 0 {
+		return "", err
+	}
+	return dns.CanonicalName(aliases[0].Target), nil
 }
 
 func (r resolver) zoneOf(ctx context.Context, name string) (string, error) {
