@@ -122,14 +122,16 @@ func (p *planner) fromCluster(rules []netpolicy.Rule, addr netip.Addr) (extra []
 // fromProxies admits the proxies to the ports of routes. A port that is also published is left
 // to the policy, because other tasks reach it from the same addresses.
 func (p *planner) fromProxies(s *assignment.Service, addr netip.Addr) []filter.PolicyRule {
-	var ports []netpolicy.Port
+	numbers := slices.Clone(s.AuthPorts)
 	for _, r := range s.Routes {
-		for _, number := range []uint16{r.Port, s.FormerPort(r)} {
-			port := netpolicy.Port{Protocol: "tcp", First: number, Last: number}
-			published := slices.ContainsFunc(s.Ports, func(o assignment.Port) bool { return o.Target == number })
-			if number != 0 && !published && !slices.Contains(ports, port) {
-				ports = append(ports, port)
-			}
+		numbers = append(numbers, r.Port, s.FormerPort(r))
+	}
+	var ports []netpolicy.Port
+	for _, number := range numbers {
+		port := netpolicy.Port{Protocol: "tcp", First: number, Last: number}
+		published := slices.ContainsFunc(s.Ports, func(o assignment.Port) bool { return o.Target == number })
+		if number != 0 && !published && !slices.Contains(ports, port) {
+			ports = append(ports, port)
 		}
 	}
 	if len(ports) == 0 || !addr.Is4() {

@@ -169,7 +169,7 @@ func (p *planner) task(id string) {
 
 // lacksMesh reports whether a task got its networks before its service had a route. It joins the mesh while it runs.
 func lacksMesh(v *state.View, t *state.Task) bool {
-	if t.Status.State == taskstate.New || t.Status.State.Terminal() || t.Desired >= taskstate.Shutdown || !v.Service(t.ServiceID).Routed() {
+	if t.Status.State == taskstate.New || t.Status.State.Terminal() || t.Desired >= taskstate.Shutdown || !v.Service(t.ServiceID).Proxied() {
 		return false
 	}
 	mesh, r := v.Ingress(), v.Revision(t.ServiceID, t.Revision)
@@ -193,7 +193,7 @@ func (p *planner) networks(t *state.Task, spec *swarm.ServiceSpec, static []runs
 		p.short[keyStatic] = lack
 		return nil, keyStatic
 	}
-	if state.Publishes(spec) || p.view.Service(t.ServiceID).Routed() && state.Routable(spec) {
+	if state.Publishes(spec) || p.view.Service(t.ServiceID).Proxied() && state.Routable(spec) {
 		n := p.view.Ingress()
 		if n == nil {
 			p.short[keyIngress] = noIngress().Error()

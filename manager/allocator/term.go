@@ -90,7 +90,7 @@ func (t *term) event(v *state.View, e state.Event) {
 		}
 	case *state.Service:
 		t.service(e, o.ID)
-		if old, _ := e.Old.(*state.Service); o.Routed() && !old.Routed() {
+		if old, _ := e.Old.(*state.Service); o.Proxied() && !old.Proxied() {
 			t.joinMesh(v, o.ID)
 		}
 	case *state.Task:

@@ -43,12 +43,16 @@ func onlyRoutesResolvedSince(v *state.View, s *state.Service, version uint64) bo
 	for earlier != nil && earlier.Version.Index > version {
 		earlier = previousVersion(v, earlier)
 	}
-	if earlier == nil || earlier.Version.Index != version || state.SameJSON(earlier.ActiveRoutes, s.ActiveRoutes) {
+	if earlier == nil || earlier.Version.Index != version {
+		return false
+	}
+	if state.SameJSON(earlier.ActiveRoutes, s.ActiveRoutes) && slices.Equal(earlier.AuthPorts, s.AuthPorts) {
 		return false
 	}
 	resolved := *earlier
 	resolved.Meta = s.Meta
 	resolved.ActiveRoutes = s.ActiveRoutes
+	resolved.AuthPorts = s.AuthPorts
 	return state.SameJSON(&resolved, s)
 }
 

@@ -38,7 +38,7 @@ func PlanRouteSettings(v *state.View, to ingress.StoredSettings) ([]state.Change
 	if err := cmp.Or(checkTraefikMode(draft.View(), before), checkDNSSettings(draft.View(), before), checkShared(v, draft.View())); err != nil {
 		return nil, err
 	}
-	affectsLabels := after.TraefikLabels != before.TraefikLabels || after.TraefikMode != before.TraefikMode
+	affectsLabels := after.TraefikLabels != before.TraefikLabels || after.TraefikMode != before.TraefikMode || after.TraefikOptIn != before.TraefikOptIn
 	affectsSkipped := after.DNS.Provider != before.DNS.Provider || !state.SameJSON(after.Shared, before.Shared)
 	if !affectsLabels && !affectsSkipped {
 		return changes, nil
@@ -117,4 +117,30 @@ func checkDNSSecretAfter(v *state.View, secretID string, changes []state.Change)
 func dependsOnSettings(v *state.View, s *state.Service) bool {
 	needsSettings := func(r ingress.Route) bool { return len(r.Use) > 0 || r.NeedsDNSChallenge() }
 	return query.RoutesDependOnStack(s) || slices.ContainsFunc(query.OwnRoutes(v, s), needsSettings)
+}
+
+// PreviewRouteSettings returns what PlanRouteSettings would change in the routes.
+func PreviewRouteSettings(v *state.View, to ingress.StoredSettings) (ingress.SettingsPlan, error) {
+	plan := ingress.SettingsPlan{Added: map[string][]ingress.Route{}, Removed: map[string][]ingress.Route{}}
+	changes, err := PlanRouteSettings(v, to)
+	if err != nil {
+		return plan, err
+	}
+	draft := state.NewDraft(v)
+	if err := draft.Add(changes); err != nil {
+		return plan, err
+	}
+	for s := range draft.View().Services() {
+		had := v.Service(s.ID).ActiveRoutes
+		if added := withoutRoutes(s.ActiveRoutes, had); len(added) > 0 {
+			plan.Added[s.Spec.Name] = added
+		}
+		if removed := withoutRoutes(had, s.ActiveRoutes); len(removed) > 0 {
+			plan.Removed[s.Spec.Name] = removed
+		}
+		for _, reason := range SkippedRoutes(draft.View(), s) {
+			plan.Warnings = append(plan.Warnings, "service "+s.Spec.Name+": "+reason)
+		}
+	}
+	return plan, nil
 }

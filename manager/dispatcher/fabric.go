@@ -144,6 +144,7 @@ func serviceOf(s *state.Service) (service assignment.Service, published, ok bool
 	service = assignment.Service{ID: s.ID, Name: s.Spec.Name, Stack: s.Spec.Labels[stackLabel]}
 	service.Policy, service.Labels, service.Routes = s.NetworkPolicy, s.Peer().Labels, s.ActiveRoutes
 	service.RouteGeneration = s.RouteGeneration
+	service.AuthPorts = s.AuthPorts
 	service.Traffic = s.Traffic
 	if s.Rollout.Pending() {
 		service.CanaryWeight = s.Rollout.Weight

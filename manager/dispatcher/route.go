@@ -63,7 +63,7 @@ type transition struct {
 
 // transitionOf accepts a nil service.
 func transitionOf(v *state.View, s *state.Service) transition {
-	if !s.Routed() {
+	if !s.Proxied() {
 		return transition{}
 	}
 	return transition{holdTime: max(holdTime(v, s), volumeHoldTime(v, s)), formerPorts: formerPorts(v, s), expected: s.Expectation(v.Verdict(s.ID))}
@@ -72,7 +72,7 @@ func transitionOf(v *state.View, s *state.Service) transition {
 // verdictLocked resends a service whose expectation has changed.
 func (h *hub) verdictLocked(older, newer *state.Verdict) {
 	service := h.view.Service(cmp.Or(newer, older).ServiceID)
-	if service.Routed() && !reflect.DeepEqual(service.Expectation(older), service.Expectation(newer)) {
+	if service.Proxied() && !reflect.DeepEqual(service.Expectation(older), service.Expectation(newer)) {
 		h.each(true, nil, func(s *session) { touch(&s.mail.fabric.services, service.ID) })
 	}
 }
@@ -123,7 +123,7 @@ func (h *hub) volumeOperationLocked(older, newer *state.VolumeOperation) {
 		return
 	}
 	for service := range h.view.ServicesPublished() {
-		if service.Routed() && mountsVolumeOf(h.view, service, cmp.Or(newer, older)) {
+		if service.Proxied() && mountsVolumeOf(h.view, service, cmp.Or(newer, older)) {
 			h.each(true, nil, func(s *session) { touch(&s.mail.fabric.services, service.ID) })
 		}
 	}
@@ -210,7 +210,7 @@ func mayHaveOutdatedTasks(v *state.View, s *state.Service) bool {
 
 // transitionLocked resends a service whose transition has changed.
 func (h *hub) transitionLocked(older, newer *state.Service) {
-	if newer.Routed() && !reflect.DeepEqual(transitionOf(h.view, older), transitionOf(h.view, newer)) {
+	if newer.Proxied() && !reflect.DeepEqual(transitionOf(h.view, older), transitionOf(h.view, newer)) {
 		h.each(true, nil, func(s *session) { touch(&s.mail.fabric.services, newer.ID) })
 	}
 }
@@ -221,7 +221,7 @@ func (h *hub) stackLocked(older, newer *state.Stack) {
 		return
 	}
 	for service := range h.view.ServicesOfStack(cmp.Or(newer, older).Name) {
-		if service.Routed() {
+		if service.Proxied() {
 			h.each(true, nil, func(s *session) { touch(&s.mail.fabric.services, service.ID) })
 		}
 	}

@@ -204,7 +204,7 @@ func (p *planner) create(s *slot, revision uint64, d taskstate.State, why cause)
 	if converge.IsJob(&p.svc.Spec) {
 		t.JobIteration = &swarm.Version{Index: p.svc.Iteration()}
 	}
-	if state.NeedsAddresses(p.specOf(revision)) || p.svc.Routed() {
+	if state.NeedsAddresses(p.specOf(revision)) || p.svc.Proxied() {
 		t.Status.State, t.Status.Message = taskstate.New, "created"
 	}
 	t.CreatedAt, t.UpdatedAt = p.now, p.now // as the update will stamp it

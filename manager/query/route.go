@@ -74,26 +74,6 @@ func ClusterUser(v *state.View, id string) (kind, name string) {
 	return "", ""
 }
 
-// CheckAuthService fails if the proxies cannot reach the service of a route's forward_auth. own, which may be nil,
-// is the service of the route. It need not be in v.
-func CheckAuthService(v *state.View, own *state.Service, auth ingress.AuthService) error {
-	if auth.Service == "" {
-		return nil
-	}
-	s := v.ServiceByName(auth.Service)
-	if own != nil && strings.EqualFold(own.Spec.Name, auth.Service) {
-		s = own
-	}
-	if s == nil {
-		return fmt.Errorf("service %s of forward_auth does not exist: deploy it first, or correct the name", auth.Service)
-	}
-	if _, found := auth.Target(s.ActiveRoutes); !found {
-		return fmt.Errorf("forward_auth %s needs a route to that service and port, by which the proxies reach it: "+
-			"add one, such as for its login page", auth)
-	}
-	return nil
-}
-
 // OwnCertificate returns the certificate of a route with a TLSSecret, if it is valid for its host.
 func OwnCertificate(v *state.View, r ingress.Route) (*x509.Certificate, error) {
 	pair, err := ingress.ParseCertificate(Deref(v.SecretByName(r.TLSSecret)).Spec.Data, Deref(v.SecretByName(r.KeySecret)).Spec.Data)
@@ -188,22 +168,6 @@ func addAccess(v *state.View, r *ingress.RouteStatus) {
 	} else if name := r.ForwardAuth.Service; name != "" && !AuthResponds(v, r.ForwardAuth) {
 		r.Problems = append(r.Problems, fmt.Sprintf(`service %s of forward_auth has no ready task: see "shoal why %[1]s"`, name))
 	}
-}
-
-// AuthResponds reports whether the service of forward_auth has a route, and a task that is ready or would be woken.
-func AuthResponds(v *state.View, auth ingress.AuthService) bool {
-	s := v.ServiceByName(auth.Service)
-	if s == nil || CheckAuthService(v, nil, auth) != nil {
-		return false
-	}
-	hasTasks := false
-	for t := range v.TasksOfService(s.ID) {
-		if takesRequests(v, t) {
-			return true
-		}
-		hasTasks = hasTasks || t.Desired < taskstate.Shutdown
-	}
-	return !hasTasks && s.WakesOnConnection()
 }
 
 func takesRequests(v *state.View, t *state.Task) bool {

@@ -14,6 +14,12 @@ import (
 
 // traefikRoutes returns the routes for Traefik's labels in the cluster's mode.
 func traefikRoutes(v *state.View, s *state.Service, shared []ingress.SharedOptions) (routes []ingress.Route, warnings []string) {
+	if !isExposed(v, s) {
+		if HasTraefikRouters(s) {
+			warnings = []string{"Traefik's routers get no routes, because services are not exposed by default: add the label traefik.enable=true"}
+		}
+		return nil, warnings
+	}
 	if v.RouteSettings().TraefikMode != ingress.TraefikFull {
 		return ingress.FromTraefik(s.Spec.Labels)
 	}
@@ -29,6 +35,10 @@ func traefikRoutes(v *state.View, s *state.Service, shared []ingress.SharedOptio
 		warnings = append(warnings, "the routers in the container's labels are ignored, because the service's labels have some: move them to deploy.labels")
 	}
 	return routes, warnings
+}
+
+func isExposed(v *state.View, s *state.Service) bool {
+	return !v.RouteSettings().TraefikOptIn || traefiklabel.OptsIn(traefikLabels(s))
 }
 
 // traefikLabels returns the labels of a service, and those of its containers unless the service's have routers.
@@ -53,7 +63,7 @@ func traefikPeers(v *state.View, s *state.Service) (peers []traefik.Peer) {
 	for other := range v.ServicesOfStack(s.Spec.Labels[stackspec.Label]) {
 		labels := traefikLabels(other)
 		isEnabled, _ := traefiklabel.Enabled(labels)
-		if isEnabled && other.OneOff == nil && other.Spec.Name != s.Spec.Name {
+		if isEnabled && isExposed(v, other) && other.OneOff == nil && other.Spec.Name != s.Spec.Name {
 			peers = append(peers, traefik.Peer{Labels: labels, Routes: other.ActiveRoutes})
 		}
 	}

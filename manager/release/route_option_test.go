@@ -86,12 +86,15 @@ func TestSharedOptionsOfAStackAreRolledBack(t *testing.T) {
 	})
 }
 
-func TestForwardAuthNeedsARoutedService(t *testing.T) {
+func TestForwardAuthNeedsItsService(t *testing.T) {
 	runWithMesh(t, func(c *cluster) {
 		const web = "web a.test:80,forward_auth=shop_sso:4180"
 		c.refused(shopStack, c.routed(web), "service shop_sso of forward_auth does not exist")
-		c.refused(shopStack, c.routed(web, "sso login.test:81"), "needs a route to that service and port")
+		authPorts := func() string { return fmt.Sprint(c.store.View().ServiceByName("shop_sso").AuthPorts) }
+		c.changeStack("", c.routed(web, "sso login.test:81"))
+		c.equal("ports without a route", authPorts(), "[4180]")
 		c.changeStack("", c.routed(web, "sso login.test:4180"))
+		c.equal("ports without a route", authPorts(), "[]")
 		c.refused(shopStack, c.routed(web), "does not exist")
 
 		stopped := c.routed(web, "sso login.test:4180")

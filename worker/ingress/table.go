@@ -31,9 +31,9 @@ func buildTable(k assignment.Known, nodeID string, previous *proxy.Table) *proxy
 		services[s.ID] = &proxy.Service{ID: s.ID, Name: s.Name}
 	}
 	for _, s := range k.Services {
-		if len(s.Routes) > 0 {
+		if len(s.Routes)+len(s.AuthPorts) > 0 {
 			services[s.ID] = &proxy.Service{
-				ID: s.ID, Name: s.Name, Stack: s.Stack, Routes: s.Routes,
+				ID: s.ID, Name: s.Name, Stack: s.Stack, Routes: s.Routes, AuthPorts: s.AuthPorts,
 				Wake: s.Wake, CanaryWeight: s.CanaryWeight, HoldTime: s.HoldTime, FormerPorts: s.FormerPorts,
 			}
 		}
@@ -45,7 +45,7 @@ func buildTable(k assignment.Known, nodeID string, previous *proxy.Table) *proxy
 	}
 	t := &proxy.Table{Ingress: k.Ingress, Credentials: k.Credentials, Source: SourceAddr(k, nodeID)}
 	for _, s := range services {
-		if len(s.Routes)+len(s.Tasks) > 0 {
+		if len(s.Routes)+len(s.AuthPorts)+len(s.Tasks) > 0 {
 			slices.SortFunc(s.Tasks, func(a, b proxy.Task) int { return cmp.Compare(a.ID, b.ID) })
 			t.Services = append(t.Services, *s)
 		}
@@ -55,7 +55,7 @@ func buildTable(k assignment.Known, nodeID string, previous *proxy.Table) *proxy
 }
 
 func addEndpoint(s *proxy.Service, e assignment.Endpoint, k *assignment.Known, nodeID string) {
-	task := proxy.Task{ID: e.ID, Revision: e.Revision, Unrouted: len(s.Routes) == 0}
+	task := proxy.Task{ID: e.ID, Revision: e.Revision, Unrouted: len(s.Routes)+len(s.AuthPorts) == 0}
 	isAllowed := k.Allows(nodeID, &e)
 	task.Excluded = !task.Unrouted && !isAllowed && e.Serving
 	if !task.Unrouted && isAllowed {

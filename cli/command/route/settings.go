@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/netip"
 	"reflect"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -24,8 +26,9 @@ import (
 // settingFlags collects changes until the stored settings are known.
 type settingFlags struct {
 	command.Flags
-	next  ingress.Settings
-	edits []func()
+	next     ingress.Settings
+	edits    []func()
+	isDryRun bool
 }
 
 func value[T any](f *settingFlags, p *T, parse func(string) (T, error), kind, name, usage string) {
@@ -78,7 +81,26 @@ func newSettingFlags() *settingFlags {
 	f.toggle(&s.AccessLog, "access-log", "Write an access log on each ingress node")
 	f.toggle(&s.TraefikLabels, "traefik-labels", "Create routes from Traefik's labels")
 	value(f, &s.TraefikMode, keyvalue.Verbatim, "mode", "traefik-mode", "full, or basic for no middlewares, container labels or HTTPS by default")
+	isExposed := true
+	f.Toggle(&isExposed, "traefik-exposed-by-default", "Read the labels of services without traefik.enable=true")
+	f.Find("traefik-exposed-by-default").Def("true")
+	f.edits = append(f.edits, func() {
+		if f.Changed("traefik-exposed-by-default") {
+			s.TraefikOptIn = !isExposed
+		}
+	})
+	f.Toggle(&f.isDryRun, "dry-run", "Print the routes that would be added and removed, without changing anything")
 	return f
+}
+
+func (f *settingFlags) applyTo(stored ingress.Settings) {
+	f.next = stored
+	for _, edit := range f.edits {
+		edit()
+	}
+	if f.Changed("dns-provider") && f.next.DNS.Provider == "" {
+		f.next.DNS = ingress.DNSSettings{}
+	}
 }
 
 func readRoots(path string) (string, error) {
@@ -96,12 +118,10 @@ func settings(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			f.next = stored.Settings
-			for _, edit := range f.edits {
-				edit()
-			}
-			if f.Changed("dns-provider") && f.next.DNS.Provider == "" {
-				f.next.DNS = ingress.DNSSettings{}
+			f.applyTo(stored.Settings)
+			if f.isDryRun {
+				stored.Settings = f.next
+				return previewSettings(ctx, s, api, stored)
 			}
 			if !reflect.DeepEqual(f.next, stored.Settings) {
 				stored.Settings = f.next
@@ -117,6 +137,28 @@ func settings(s *command.Shell) *command.Command {
 			return printSettings(s.Out, stored.Settings.WithDefaults())
 		}),
 	}
+}
+
+func previewSettings(ctx context.Context, s *command.Shell, api *client.Client, stored ingress.StoredSettings) error {
+	plan, err := api.PlanRouteSettings(ctx, stored)
+	if err != nil {
+		return command.NeedsUpgrade(err, "--dry-run")
+	}
+	s.Report(plan)
+	printRoutes := func(sign string, byService map[string][]ingress.Route) {
+		for _, service := range slices.Sorted(maps.Keys(byService)) {
+			for _, r := range byService[service] {
+				fmt.Fprintf(s.Out, "%s %s: %s\n", sign, service, r)
+			}
+		}
+	}
+	printRoutes("-", plan.Removed)
+	printRoutes("+", plan.Added)
+	if len(plan.Added)+len(plan.Removed) == 0 {
+		fmt.Fprintln(s.Out, "No route would be added or removed.")
+	}
+	s.Warn(plan.Warnings)
+	return nil
 }
 
 func updateSettings(ctx context.Context, api *client.Client, stored ingress.StoredSettings) error {
@@ -138,6 +180,7 @@ func printSettings(out io.Writer, s ingress.Settings) error {
 	fmt.Fprintf(w, "ACME email:\t%s\nACME directory:\t%s\n", cmp.Or(s.ACMEEmail, "none"), s.ACMEDirectory)
 	if s.TraefikLabels {
 		fmt.Fprintf(w, "Traefik mode:\t%s\n", cmp.Or(s.TraefikMode, ingress.TraefikBasic))
+		fmt.Fprintf(w, "Exposed by default:\t%t\n", !s.TraefikOptIn)
 	}
 	if s.PublicHTTPSPort != 0 {
 		fmt.Fprintf(w, "Public HTTPS port:\t%d\n", s.PublicHTTPSPort)

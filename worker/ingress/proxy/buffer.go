@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,7 +18,9 @@ import (
 const (
 	maxMemoryPerRequest = 1 << 20
 	maxSpoolMemory      = 64 << 20
-	maxSpoolDisk        = 2 * ingress.MaxBufferBytes
+	maxStackDisk        = 2 * ingress.MaxBufferBytes
+	// maxSpoolDisk leaves room for the largest request of another stack. Memory needs no share, because the disk takes over.
+	maxSpoolDisk = maxStackDisk + ingress.MaxBufferBytes
 	// uploadIdleTime keeps a client that has stopped sending from holding its share of those limits.
 	uploadIdleTime = time.Minute
 )
@@ -26,8 +29,27 @@ var errSpoolFull = errors.New("no room to buffer the request")
 
 // spool holds the bodies of buffered requests.
 type spool struct {
-	tempFile     func() (*os.File, error) // may be nil
-	memory, disk atomic.Int64             // bytes in use
+	tempFile func() (*os.File, error) // may be nil
+	memory   atomic.Int64             // bytes in use
+
+	mu          sync.Mutex
+	disk        int64
+	diskByOwner map[string]int64
+}
+
+// addDisk reports whether there was room for n more bytes of a route's owner. A negative n releases bytes.
+func (s *spool) addDisk(owner string, n int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.disk+n > maxSpoolDisk || s.diskByOwner[owner]+n > maxStackDisk {
+		return false
+	}
+	s.disk += n
+	s.diskByOwner[owner] += n
+	if s.diskByOwner[owner] == 0 {
+		delete(s.diskByOwner, owner)
+	}
+	return true
 }
 
 func reserve(used *atomic.Int64, n, limit int64) bool {
@@ -41,6 +63,7 @@ func reserve(used *atomic.Int64, n, limit int64) bool {
 // spooledBody has its start in memory, and the rest in a file.
 type spooledBody struct {
 	spool    *spool
+	owner    string
 	start    []byte
 	file     *os.File
 	fileSize int64
@@ -55,7 +78,7 @@ func (b *spooledBody) Write(p []byte) (int, error) {
 	if b.file == nil && b.spool.tempFile != nil {
 		b.file, _ = b.spool.tempFile() // nil after an error
 	}
-	if b.file == nil || !reserve(&b.spool.disk, n, maxSpoolDisk) {
+	if b.file == nil || !b.spool.addDisk(b.owner, n) {
 		return 0, errSpoolFull
 	}
 	b.fileSize += n
@@ -74,8 +97,8 @@ func (b *spooledBody) reader() io.Reader {
 
 func (b *spooledBody) release() {
 	b.spool.memory.Add(-int64(len(b.start)))
-	b.spool.disk.Add(-b.fileSize)
 	if b.file != nil {
+		b.spool.addDisk(b.owner, -b.fileSize)
 		b.file.Close()
 	}
 }
@@ -93,7 +116,7 @@ func (x *exchange) forwardBuffered() {
 		x.refuse(http.StatusRequestEntityTooLarge)
 		return
 	}
-	body := &spooledBody{spool: &x.proxy.spool}
+	body := &spooledBody{spool: &x.proxy.spool, owner: x.route.owner}
 	defer body.release()
 	control := http.NewResponseController(x.w)
 	chunk := x.proxy.buffers.Get()

@@ -20,19 +20,21 @@ const (
 	maxAuthDrain = 64 << 10
 )
 
-// authRoute returns a route to the tasks of an authentication service, or nil if it has no route with that port.
+// authRoute returns a route to the tasks of an authentication service, or nil if the proxy may not use that port.
 func (ix *index) authRoute(auth ingress.AuthService) *route {
-	i := slices.IndexFunc(ix.services, func(s Service) bool { return len(s.Routes) > 0 && strings.EqualFold(s.Name, auth.Service) })
+	i := slices.IndexFunc(ix.services, func(s Service) bool {
+		return len(s.Routes)+len(s.AuthPorts) > 0 && strings.EqualFold(s.Name, auth.Service)
+	})
 	if i < 0 {
 		return nil
 	}
 	s := &ix.services[i]
 	target, found := auth.Target(s.Routes)
-	if !found {
+	if !found && !slices.Contains(s.AuthPorts, auth.Port) {
 		return nil
 	}
 	return &route{
-		Route:   &ingress.Route{Port: target.Port, Protocol: target.Protocol, Timeout: authTimeout},
+		Route:   &ingress.Route{Port: cmp.Or(target.Port, auth.Port), Protocol: target.Protocol, Timeout: authTimeout},
 		service: s.Name, pool: ix.pools[s.ID], outcomes: &routeOutcomes{}, formerPort: s.FormerPorts[target.Match()],
 	}
 }

@@ -40,6 +40,7 @@ type host struct {
 	isScanned   bool
 	clientCAs   []*clientCA
 	maintenance *ingress.Maintenance
+	wildcard    *host // is set if it has a route that guards this host
 }
 
 type location struct {
@@ -50,6 +51,7 @@ type location struct {
 type route struct {
 	*ingress.Route
 	service string // name
+	owner   string // its stack, or else the ID of its service
 	pool    *pool
 	shared  []*route // further weighted routes with the same match
 
@@ -59,6 +61,7 @@ type route struct {
 
 	auth                *route // leads to the tasks of ForwardAuth; nil: there are none
 	redirects, rewrites []pattern
+	refusal             *route // is set if it GuardsSubdomains, and replaces it on those of other stacks
 
 	outcomes *routeOutcomes
 	rate     rateScope
@@ -116,6 +119,7 @@ func (ix *index) finish(old *index) {
 			}
 		}
 	}
+	ix.linkWildcards()
 	for i, m := range ix.Maintenance {
 		if h := ix.hosts[m.Host]; h != nil {
 			h.maintenance = &ix.Maintenance[i]
@@ -128,6 +132,9 @@ func (ix *index) prepare(r *route, old *index) {
 	r.rewrites = ix.compile(r.RewritePatterns, old)
 	if r.ForwardAuth.Service != "" {
 		r.auth = ix.authRoute(r.ForwardAuth)
+	}
+	if r.GuardsSubdomains() {
+		r.refusal = &route{Route: new(r.Refusal(http.StatusForbidden)), service: r.service, pool: r.pool, outcomes: r.outcomes}
 	}
 }
 

@@ -59,6 +59,9 @@ func (ix *index) servesAllOf(h *host, r *route, start string, req *http.Request)
 	competes := func(other *route) bool {
 		return other != r && routematch.HasPrefixFold(other.Path, start) && routematch.Accepts(other.Route, req)
 	}
+	if h.wildcard != nil && slices.ContainsFunc(h.wildcard.routes, competes) {
+		return false
+	}
 	return !r.Exact && ix.match(h, start, req) == r && !slices.ContainsFunc(h.routes, competes)
 }
 
@@ -72,7 +75,11 @@ func (ix *index) isUnambiguous(h *host, r *route, path string, req *http.Request
 // match returns the route for a request with a decoded path, or nil.
 func (ix *index) match(h *host, path string, req *http.Request) *route {
 	if h.isScanned {
-		return routematch.Select(h.routes, func(r *route) *ingress.Route { return r.Route }, path, req)
+		r := routematch.Select(h.routes, func(r *route) *ingress.Route { return r.Route }, path, req)
+		if h.wildcard != nil {
+			return guarded(r, ix.match(h.wildcard, path, req))
+		}
+		return r
 	}
 	for end := len(path); end >= 0; end = strings.LastIndexByte(path[:min(end, h.longestPath+1)], '/') {
 		for _, r := range ix.routes[location{h, path[:end]}] {

@@ -128,6 +128,11 @@ func TestBuffer(t *testing.T) {
 	p := start(t, table(service("web", port, "h,buffer,max_body=3M")))
 	dir := t.TempDir()
 	p.spool.tempFile = func() (*os.File, error) { return os.CreateTemp(dir, "") }
+	onDisk := func() int64 {
+		p.spool.mu.Lock()
+		defer p.spool.mu.Unlock()
+		return p.spool.disk
+	}
 	addr := listen(p, false)
 	for _, http2 := range []bool{false, true} {
 		arrived.Store(0)
@@ -136,16 +141,19 @@ func TestBuffer(t *testing.T) {
 		result := make(chan string)
 		go func() { result <- outcome(client.Post("http://h/", "", body)) }()
 		must(upload.Write(make([]byte, 2<<20)))
-		eventually(t, "the upload to reach the disk", func() bool { return p.spool.disk.Load() > 0 })
+		eventually(t, "the upload to reach the disk", func() bool { return onDisk() > 0 })
 		equal(t, "requests at the task", arrived.Load(), 0)
 		upload.Close()
 		equal(t, "response", <-result, "200 2097152 2097152")
-		eventually(t, "the release", func() bool { return p.spool.disk.Load()+p.spool.memory.Load() == 0 })
+		eventually(t, "the release", func() bool { return onDisk()+p.spool.memory.Load() == 0 })
 	}
 	equal(t, "too large", call(p, "POST http://h/ "+strings.Repeat("x", 4<<20)).Code, 413)
 	p.spool.memory.Add(maxSpoolMemory)
 	equal(t, "without memory", call(p, "POST http://h/ abc").Body.String(), "3 3")
-	p.spool.disk.Add(maxSpoolDisk)
+	equal(t, "another stack takes all", p.spool.addDisk("other", maxSpoolDisk), false)
+	equal(t, "another stack takes its share", p.spool.addDisk("other", maxStackDisk), true)
+	equal(t, "beside that stack", call(p, "POST http://h/ abc").Code, 200)
+	p.spool.addDisk("third", maxSpoolDisk-maxStackDisk)
 	equal(t, "without room", call(p, "POST http://h/ abc").Code, 503)
 	equal(t, "without a body", call(p, "http://h/").Code, 200)
 }

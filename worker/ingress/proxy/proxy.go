@@ -71,6 +71,7 @@ type Proxy struct {
 func New(cfg Config) *Proxy {
 	p := &Proxy{wake: cfg.Wake, clients: newClients(), passwords: newPasswordChecker()}
 	p.spool.tempFile = cfg.TempFile
+	p.spool.diskByOwner = map[string]int64{}
 	p.anonymous = sync.OnceValues(selfSigned)
 	if cfg.AccessLog != nil {
 		p.accessLog = slog.New(slog.NewJSONHandler(cfg.AccessLog, nil))
@@ -113,7 +114,7 @@ func (p *Proxy) Set(t Table) {
 		outcomes := tasks.setRoutes(s.Routes)
 		for i := range s.Routes {
 			r := &s.Routes[i]
-			entry := &route{Route: r, service: s.Name, pool: tasks, outcomes: outcomes[i]}
+			entry := &route{Route: r, service: s.Name, owner: cmp.Or(s.Stack, s.ID), pool: tasks, outcomes: outcomes[i]}
 			entry.rate = rateScopeOf(&s, entry)
 			credentials.load(entry)
 			if len(s.FormerPorts) > 0 {

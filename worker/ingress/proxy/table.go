@@ -27,9 +27,10 @@ type Service struct {
 	Tasks []Task
 	// CanaryWeight is the percentage of requests for candidates.
 	CanaryWeight int `json:",omitempty"`
-	// HoldTime and FormerPorts are those of assignment.Service.
+	// HoldTime, FormerPorts and AuthPorts are those of assignment.Service.
 	HoldTime    time.Duration     `json:",omitempty"`
 	FormerPorts map[string]uint16 `json:",omitempty"`
+	AuthPorts   []uint16          `json:",omitempty"`
 }
 
 // Task is a backend. One that is not serving keeps its requests; those of one that leaves the table are cancelled.

@@ -92,7 +92,6 @@ func (c *chain) translate(kind string, m *middleware) {
 		m.headers()
 		c.toHTTPS = c.toHTTPS || traefiklabel.IsTrue(m.options["sslredirect"])
 	case "compress":
-		m.supports("minresponsebodybytes encodings defaultencoding")
 		m.route.Compress = true
 	case "buffering":
 		m.supports("maxrequestbodybytes memrequestbodybytes maxresponsebodybytes memresponsebodybytes retryexpression")

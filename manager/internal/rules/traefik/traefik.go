@@ -65,7 +65,7 @@ func Translate(source Source) (routes []ingress.Route, warnings []string) {
 	if !isEnabled {
 		return nil, nil
 	}
-	t.warnings = warnings
+	t.warnings = append(warnings, ignoredLabels(source.Labels)...)
 	t.addPeerMiddlewares()
 	routers := traefiklabel.Section(source.Labels, "routers")
 	var candidates []candidate
@@ -122,13 +122,17 @@ func (o options) list(key string) (items []string) {
 	return items
 }
 
+// isAmong reports whether a key is one of names, which spaces separate, or below one.
+func isAmong(key, names string) bool {
+	return slices.ContainsFunc(strings.Fields(names), func(name string) bool {
+		return key == name || strings.HasPrefix(key, name+".") || strings.HasPrefix(key, name+"[")
+	})
+}
+
 // checkKeys refuses a key that is neither one of known nor below one.
 func (o options) checkKeys(known string) error {
 	for _, key := range slices.Sorted(maps.Keys(o)) {
-		covers := func(name string) bool {
-			return key == name || strings.HasPrefix(key, name+".") || strings.HasPrefix(key, name+"[")
-		}
-		if o[key] != "" && !slices.ContainsFunc(strings.Fields(known), covers) {
+		if o[key] != "" && !isAmong(key, known) {
 			return fmt.Errorf("option %.60q is not supported", key)
 		}
 	}
@@ -227,7 +231,10 @@ func (t *translator) applyService(r *ingress.Route, router options) error {
 	}
 	r.Port = uint16(port)
 	r.Protocol = ingress.Protocol(service["loadbalancer.server.scheme"])
-	r.Sticky = traefiklabel.IsTrue(service["loadbalancer.sticky.cookie"]) || service["loadbalancer.sticky.cookie.name"] != ""
+	r.Sticky = traefiklabel.IsTrue(service["loadbalancer.sticky.cookie"])
+	for key := range service {
+		r.Sticky = r.Sticky || strings.HasPrefix(key, "loadbalancer.sticky.cookie.")
+	}
 	return nil
 }
 
