@@ -79,6 +79,7 @@ func TestSites(t *testing.T) {
 	t.Run("Wildcard", s.wildcard)
 	t.Run("Login", s.login)
 	t.Run("TraefikLabels", s.traefikLabels)
+	t.Run("Tenants", s.tenants)
 }
 
 func (s *site) login(t *testing.T) {

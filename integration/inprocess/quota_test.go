@@ -68,7 +68,8 @@ func TestAQuotaBlocksOnlyGrowth(t *testing.T) {
 	team.must(team.deployLine("shop", webFile(3, "replicas: 2")))
 
 	admin.must("quota set --tasks 1 shop", "tasks is 2 of 1; nothing is stopped")
-	team.must("stack rollback shop")
+	team.refused("stack rollback shop", "tasks is 2 of 1, and the rollback would raise that to 4")
+	admin.must("stack rollback shop")
 	team.await("service ls --format {{.Replicas}}", "4/4")
 	killed := m.engine.Containers()
 	for _, container := range killed {
@@ -178,4 +179,20 @@ func TestADefaultThatWouldRefuseUpdatesWarns(t *testing.T) {
 	}
 	admin.must("quota set --memory 256M --default-limit-memory 128M all", "memory would be 384M of 256M with the defaults")
 	admin.refused(admin.deployLine("shop", webFile(2, "replicas: 3")), "memory would be 384M of 256M")
+}
+
+func TestRollbacksDoNotMultiplyAQuota(t *testing.T) {
+	t.Parallel()
+	m := form(t, 1, 0).machines[0]
+	m.admin(t).must("quota set --stack shop-* --tasks 2 shop")
+	team := m.deployer(t, "team", "--stack shop-*")
+	for _, stack := range []string{"shop-a", "shop-b", "shop-c"} {
+		team.must(team.deployLine(stack, webFile(1, "replicas: 2")))
+		team.must(team.deployLine(stack, webFile(1, "replicas: 0")))
+	}
+	team.must("stack rollback shop-a")
+	team.must("stack rollback shop-b")
+	team.refused("stack rollback shop-c", "ask an admin")
+	team.must("quota ls", "4/2")
+	team.must("autoscale set shop-a_web min=3,max=5,cpu=0.5", "below its minimum")
 }

@@ -19,6 +19,7 @@ const (
 	shopDomain    = "shop.example.com"
 	stagingDomain = "staging.example.com"
 	newsDomain    = "news.example.com"
+	wwwDomain     = "www.example.com"
 )
 
 // journeySteps run in order, and each starts from what the previous ones have left.
@@ -37,6 +38,10 @@ var journeySteps = []struct {
 	{name: "LoseFirstHost", take: (*journey).loseFirstHost},
 	{name: "WorkWithoutIt", take: (*journey).workWithoutFirstHost, minHosts: 3},
 	{name: "FirstHostReturns", take: (*journey).bootFirstHost},
+	{name: "AddColleague", take: (*journey).addColleague},
+	{name: "MoveToGit", take: (*journey).moveToGit},
+	{name: "RemoveColleague", take: (*journey).removeColleague},
+	{name: "ChangeSource", take: (*journey).changeSource},
 }
 
 // TestJourney follows the README with examples/shop.

@@ -89,7 +89,7 @@ func bootServer(ctx context.Context, h *lab.Host, publicKey, entry string) error
 	if err := system.StartSSH(ctx, publicKey, sshPort); err != nil {
 		return err
 	}
-	record := strings.Join([]string{entry, shopDomain, stagingDomain, newsDomain}, " ")
+	record := strings.Join([]string{entry, shopDomain, stagingDomain, newsDomain, wwwDomain}, " ")
 	if _, err := system.Shell(ctx, "ufw limit ssh; echo "+record+" >>/etc/hosts"); err != nil {
 		return err
 	}

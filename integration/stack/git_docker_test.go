@@ -23,7 +23,7 @@ const gitCompose = `cat >compose.yaml <<END
 services:
   web:
     image: web:1
-    environment: [VERSION=1, "NOTE=\$UNSET"]
+    environment: [VERSION=1]
     ports: ["8080:8080"]
     secrets: [password]
     deploy:
@@ -102,11 +102,11 @@ func (s *gitSite) addOverSSH() {
 	publicKey := s.admin.Expect(t, "age-keygen -o age.key 2>/dev/null; ssh-keygen -q -t ed25519 -N '' -f key; cat key.pub", 0)
 	harness.Available(t, server.StartSSH(t.Context(), strings.TrimSpace(publicKey), 22))
 	s.admin.Expect(t, fmt.Sprintf("shoal secret create deploy-key key && ssh-keyscan %s >hosts && echo %[1]s $(cat key.pub) >wrong", server.Addr), 0)
-	s.repo.Push(t, "version 1", gitCompose+encryptPassword)
+	s.repo.Push(t, "version 1", gitCompose+`echo "services: {web: {environment: [VERSION=0]}}" >compose.override.yaml; `+encryptPassword)
 	add := fmt.Sprintf("shoal git add --interval 5s --secret deploy-key --age-key age.key shop ssh://root@%s%s/shop.git --known-hosts ", server.Addr, s.repo.Dir)
 
 	s.admin.Expect(t, add+"wrong", 1, "another host key", "the source was not added")
-	s.admin.Expect(t, add+"hosts", 0, "deployed commit", "UNSET")
+	s.admin.Expect(t, add+"hosts", 0, "deployed commit", "compose.override.yaml is not read")
 	s.serves("version 1")
 	s.admin.Expect(t, "shoal exec shop_web /bin/web cat /run/secrets/password", 0, "hunter2")
 	s.admin.Expect(t, add+"hosts", 1, "already has a Git source")
@@ -151,6 +151,7 @@ func (s *gitSite) checkRightsOfSocket() {
 	user.Expect(t, curl+"/services/shop_web"+token, 0, "200")
 	user.Expect(t, curl+"/services/shoal-git-shop"+token, 0, "404")
 	user.Expect(t, curl+"/shoal/v1/audit"+token, 0, "403")
+	user.Expect(t, "SHOAL_TOKEN=$(cat "+root+gitspec.TokenFile+") shoal -H tcp://"+harness.At(h.Addr, 2377)+" service ls", 1, "works only in its task")
 }
 
 // messages returns the statuses of the stack's failed deploys that were sent.
@@ -208,6 +209,8 @@ func (s *gitSite) breakAndRepair() {
 func (s *gitSite) rollBackByHand() {
 	s.admin.Expect(s.t, "shoal stack rollback shop", 0)
 	s.push("unrelated", "echo again >README", "deployed")
+	s.admin.Expect(s.t, "shoal git update --branch mian shop", 1, "has no branch mian", "its former settings")
+	s.admin.Expect(s.t, "shoal git update --grant host:shop.test shop && shoal git inspect --pretty shop", 0, "host:shop.test", "(default)", "Last poll")
 	s.serves("version 2")
 	s.admin.Expect(s.t, "shoal service scale -d shop_web=2 && shoal git ls --format {{.Changed}}", 0, "revision", "scaled shop_web")
 	s.admin.Expect(s.t, "shoal git sync shop", 0)
@@ -219,13 +222,16 @@ func chartOverHTTPS(t *testing.T, s *harness.Site) {
 	admin := harness.User{Host: s.Host(3), Dir: repo.Dir}
 	harness.Must(t, os.CopyFS(filepath.Join(repo.Dir, "work", "chart"), os.DirFS(harness.HelloChart(t))))
 	repo.Push(t, "chart", `echo '{store: false, version: 5}' >values.yaml
-		echo 'services: {idle: {image: "web:1", x-rout: "a.test:80", deploy: {replicas: 0}}}' >chart/templates/idle.yaml`)
+		mkdir -p lib/templates; echo '{apiVersion: v2, name: lib, version: 1.0.0}' >lib/Chart.yaml
+		echo 'dependencies: [{name: lib, version: 1.x, repository: "file://../lib"}]' >>chart/Chart.yaml
+		echo 'services: {idle: {image: "web:1", x-rout: "a.test:80", deploy: {replicas: 0}}}' >lib/templates/idle.yaml`)
 	url, caFile := s.ServeTLS(t, repo.Handler(t, "a-token"))
 	add := fmt.Sprintf("shoal git add --chart chart --values values.yaml --ca-file %s hello %s/shop.git ", caFile, url)
 
 	admin.Expect(t, "shoal git add hello "+url+"/shop.git", 1, "--ca-file")
 	admin.Expect(t, add, 1, "check that --secret names a token")
-	admin.Expect(t, "echo a-token | shoal secret create git-token - && "+add+"--secret git-token", 0)
+	admin.Expect(t, "echo a-token | shoal secret create git-token - && "+add+"--secret git-token --dry-run && ! shoal app status hello", 0, "hello_web")
+	admin.Expect(t, add+"--secret git-token", 0)
 	admin.Expect(t, "shoal git ls", 0, "x-rout")
 	if version := s.WebVersion(t, admin.Host, "hello_web"); version != "5" {
 		t.Errorf("the release has version %s", version)
@@ -236,6 +242,32 @@ func chartOverHTTPS(t *testing.T, s *harness.Site) {
 	admin.Expect(t, fmt.Sprintf("shoal git rm hello && shoal git add --secret git-token --ca-file %s hello %s/shop.git", caFile, url), 1, "Git LFS")
 	repo.Push(t, "submodule", `rm model; printf '[submodule "model"]\npath = model\nurl = ../model.git\n' >.gitmodules`)
 	admin.Expect(t, fmt.Sprintf("shoal git add --secret git-token --ca-file %s hello %s/shop.git", caFile, url), 1, "compose.yaml:1", "submodule model")
+}
+
+// TestGitWaitsForAnImage pushes a commit before the image that it names, to a private registry.
+func TestGitWaitsForAnImage(t *testing.T) {
+	t.Parallel()
+	s := harness.NewRegistrySite(t, harness.FormSite(t, 1, 1))
+	repo := harness.NewRepository(t)
+	admin := harness.User{Host: s.Host(1), Dir: repo.Dir}
+	s.Login(t, harness.RegPassword)
+	pushImage := func(tag string) {
+		s.DockerAs(t, "tag", harness.Image, s.Repo+tag)
+		s.DockerAs(t, "push", s.Repo+tag)
+	}
+	pushImage(":1")
+	repo.Push(t, "version 1", `printf '%s\n' services: '  web: {image: "`+s.Repo+`:1", deploy: {update_config: {monitor: 1s}}}' \
+		'  old: {image: "web:1", deploy: {replicas: 0}}' >compose.yaml`)
+	url, caFile := s.ServeTLS(t, repo.Handler(t, ""))
+	admin.Expect(t, fmt.Sprintf("shoal secret create registry %s/config.json && shoal git add --registry-secret registry --interval 5s --ca-file %s shop %s/shop.git",
+		s.Home, caFile, url), 0)
+
+	commit := repo.Push(t, "version 2", `sed -i '/old:/d; s/web:1/web:2/' compose.yaml`)
+	admin.Expect(t, "shoal git sync shop", 1, "is deployed again when a registry has "+s.Repo+":2")
+	pushImage(":2")
+	harness.AwaitOutput(t, admin.Host, "git ls --format {{.Commit}}:{{.Status}}", commit+":deployed")
+	admin.Expect(t, "shoal git ls", 0, "shop_old is no longer in the files")
+	admin.Expect(t, "shoal git update --prune shop && ! shoal service inspect shop_old", 0)
 }
 
 // TestGitSourceSurvivesItsHost pushes a rename while the host of the source's task is off.

@@ -16,7 +16,8 @@ import (
 )
 
 // writeShop writes a compose file whose routes have options of level 4.
-const writeShop = `cat >compose.yaml <<END
+const writeShop = `echo "services: {web: {environment: [OVERRIDE=1]}}" >compose.override.yaml
+cat >compose.yaml <<END
 services:
   web:
     image: web:1
@@ -68,7 +69,23 @@ func TestUpgradeKeepsSourcesAndLogins(t *testing.T) {
 	u.admin.Expect(t, "shoal service update -q --constraint-rm node.role==worker --constraint-add node.role==manager notes", 0)
 	u.admin.Expect(t, u.clientCommand(u.current)+" logout", 0)
 	u.logIn(u.current)
+	u.refuseOlderClients()
 	u.checkStored()
+	u.admin.Expect(t, "shoal git ls && shoal service inspect shop_web", 0, "compose.override.yaml is deployed too", "OVERRIDE=1")
+	u.admin.Expect(t, "shoal git update -c compose.yaml shop && ! shoal service inspect -f {{.Spec.TaskTemplate.ContainerSpec.Env}} shop_web | grep OVERRIDE", 0)
+}
+
+// refuseOlderClients has released clients read and write objects that have settings which they do not know.
+func (u *teamUpgrade) refuseOlderClients() {
+	t := u.t
+	level3 := tiertest.Prebuilt(t, "bin/releases/1.0.0/shoal")
+	u.admin.Expect(t, level3+" volume class update --default cloud", 1, "FSType", "upgrade the client")
+	u.admin.Expect(t, `echo 'services: {web: {image: "web:1", x-route: "blog.test:8080,tls=off,compress", deploy: {replicas: 0}}}' | shoal deploy -c - blog`, 0)
+	u.admin.Expect(t, level3+" service update -d --route-add old.test:8080,tls=off blog_web", 1, "Routes.", "upgrade the client")
+	u.admin.Expect(t, level3+" stack export blog | "+level3+" stack deploy -c - blog", 1, "upgrade the client")
+	u.admin.Expect(t, level3+" service scale -d blog_web=1", 0)
+	u.admin.Expect(t, u.released+" route settings --access-log && shoal route settings --traefik-exposed-by-default=false", 0)
+	u.admin.Expect(t, u.released+" route settings --access-log=false", 1, "TraefikOptIn", "upgrade the client")
 }
 
 func (u *teamUpgrade) runReleased(format string, args ...any) string {

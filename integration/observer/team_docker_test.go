@@ -1,0 +1,69 @@
+//go:build docker
+
+package observer
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"shoal/integration/harness"
+)
+
+// asHolder begins a command that has only the token in a file, and reaches the first host on its cluster port.
+func (j *journey) asHolder(file string) string {
+	return fmt.Sprintf("SHOAL_TOKEN=$(cat %s) shoal -H tcp://%s ", file, harness.At(j.hosts[0].Addr, 2377))
+}
+
+func (j *journey) withCertificate() string {
+	return "shoal --tlscacert desktop/ca.pem --tlscert desktop/cert.pem --tlskey desktop/key.pem -H tcp://" + harness.At(j.hosts[0].Addr, 2377) + " "
+}
+
+// addColleague gives a second admin a token, with which they create further credentials.
+func (j *journey) addColleague(t *testing.T) {
+	j.run(t, "ssh root@h1 ufw allow 2377/tcp; shoal token create -q --role admin colleague >colleague")
+	j.run(t, j.asHolder("colleague")+"token create -q --role admin laptop >laptop")
+	j.run(t, j.asHolder("colleague")+"token create -q --role deployer --stack shop pipeline >pipeline")
+	j.run(t, j.asHolder("laptop")+"certificate desktop")
+	j.run(t, j.withCertificate()+"stack ls", "shop")
+}
+
+// moveToGit has the colleague hand the running shop to a source. The first commit lacks the password, which is not in Git.
+func (j *journey) moveToGit(t *testing.T) {
+	for _, h := range j.hosts { // in place of CI and a registry
+		j.run(t, "tar -c -C shop --exclude '*.env' . | ssh root@"+h.Name+" docker build -q -t 127.0.0.1:1/shop:2 -")
+	}
+	compose := j.run(t, `sed 's,build: .,image: 127.0.0.1:1/shop:2,; s/:?set it in .env//' shop/compose.yaml`)
+	j.repository.Push(t, "shop", "mkdir shop; echo DOMAIN="+shopDomain+" >shop/.env; echo "+harness.Quoted(compose)+" >shop/compose.yaml")
+	add := j.asHolder("colleague") + "git add --interval 5s --ca-file git.pem -c shop/compose.yaml --grant host:" + shopDomain + " shop " + j.gitURL + "/shop.git"
+	j.run(t, "! "+add, "POSTGRES_PASSWORD is not set", "the source was not added")
+
+	encrypted := j.run(t, `age-keygen -o age.key 2>/dev/null; age --armor -r "$(age-keygen -y age.key)" shop/.env`)
+	j.repository.Push(t, "variables", "cd shop; echo "+harness.Quoted(encrypted)+` >production.env.age; echo ENV_FILE=production.env.age >>.env
+		sed -i '/POSTGRES_PASSWORD/d; s/ environment:/ env_file: ${ENV_FILE}/' compose.yaml; cd ..`)
+	add += " --age-key age.key"
+	if plan := j.run(t, add+" --dry-run", "shop_web", "shop_db"); strings.Contains(plan, "for-production") {
+		t.Error("the plan has the password")
+	}
+	j.run(t, add, "deployed commit")
+	j.run(t, `shoal exec shop_web sh -c 'echo $POSTGRES_PASSWORD'`, "for-production")
+	j.awaitPage(t, shopDomain, "/photos/")
+	harness.Must(t, j.shop.check(t.Context(), j.hosts[0]))
+}
+
+func (j *journey) removeColleague(t *testing.T) {
+	j.run(t, "shoal token update --owner shop-team pipeline; echo y | shoal token rm --owner colleague", "laptop", "desktop")
+	for _, holder := range []string{j.asHolder("colleague"), j.asHolder("laptop"), j.withCertificate()} {
+		j.run(t, "! "+holder+"stack ls", "revoked")
+	}
+	j.run(t, j.asHolder("pipeline")+"stack ls", "shop")
+}
+
+// changeSource adds a host name, for which the source needs a grant. It must still have its key.
+func (j *journey) changeSource(t *testing.T) {
+	j.repository.Push(t, "second name", `sed -i 's/x-route: \(.*\)/x-route: ["\1", "`+wwwDomain+`:8000"]/' shop/compose.yaml`)
+	j.run(t, "! shoal git sync shop", "grant host:"+wwwDomain)
+	j.run(t, "shoal git update --grant host:"+wwwDomain+" shop", "deployed commit")
+	j.awaitPage(t, wwwDomain, "/photos/")
+	harness.Must(t, j.shop.check(t.Context(), j.hosts[0]))
+}
