@@ -53,7 +53,11 @@ func distinctLosses(losses []state.LostProtection) []state.LostProtection {
 func remainingLosses(old, s *state.Service) (remaining []state.LostProtection) {
 	for _, loss := range old.LostProtections {
 		isOpen := func(r ingress.Route) bool { return r.Match() == loss.Open }
-		protects := func(r ingress.Route) bool { return r.Restricts() && (isOpen(r) || r.Match() == loss.Changed) }
+		protects := func(r ingress.Route) bool {
+			isAsOpen := func(was ingress.Route) bool { return was.Match() == r.Match() && len(describeLosses(&r, &was)) == 0 }
+			isAffected := isOpen(r) || r.Match() == loss.Changed
+			return isAffected && r.Restricts() && !slices.ContainsFunc(old.ActiveRoutes, isAsOpen)
+		}
 		isRemoved := slices.ContainsFunc(old.ActiveRoutes, isOpen) && !slices.ContainsFunc(s.ActiveRoutes, isOpen)
 		if !isRemoved && !slices.ContainsFunc(withoutRoutes(s.ActiveRoutes, old.ActiveRoutes), protects) {
 			remaining = append(remaining, loss)

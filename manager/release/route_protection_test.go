@@ -108,6 +108,12 @@ func TestAProtectionThatARollbackRemovesIsAProblem(t *testing.T) {
 				c.contains(c.problem(notify.RouteUnprotected).Cause, "removes the allow list of route a.test")
 				c.changeStack("", c.webStack("broken"))
 				c.contains(c.problem(notify.RouteUnprotected).Cause, "removes the allow list")
+				for range 2 {
+					kept := c.webStack("broken")
+					kept.Atomic = false
+					c.changeStack("", kept)
+				}
+				c.contains(c.problem(notify.RouteUnprotected).Cause, "removes the allow list")
 				c.changeStack("", c.webStack("web:1"))
 				c.changeStack("", c.webStack("broken"))
 				c.equal("after a deploy", c.problem(notify.RouteUnprotected).Cause, "")

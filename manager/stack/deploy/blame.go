@@ -79,6 +79,9 @@ func (p *StackPlan) markServices() error {
 	if !p.base.HasLevel(state.LevelVerdicts) {
 		return nil
 	}
+	phase := query.Deref(p.base.Stack(p.stack)).Phase
+	lastHasSucceeded := phase != stackspec.Deploying && phase != stackspec.Failed
+	isConfirmed := func(loss state.LostProtection) bool { return loss.Accepted && lastHasSucceeded }
 	for _, s := range slices.Collect(p.view().ServicesOfStack(p.stack)) {
 		next := *s
 		wanted := p.definition(s)
@@ -87,7 +90,7 @@ func (p *StackPlan) markServices() error {
 			next.LostProtections = withAcceptance(s.LostProtections, false)
 			control.RecordLostProtections(p.base, p.view(), &next)
 		case wanted != nil && !p.isRollback():
-			open := slices.DeleteFunc(slices.Clone(s.LostProtections), func(loss state.LostProtection) bool { return loss.Accepted })
+			open := slices.DeleteFunc(slices.Clone(s.LostProtections), isConfirmed)
 			next.LostProtections = withAcceptance(open, true)
 			next.DefaultFailureAction = wanted.DefaultFailureAction && s.Routed()
 		}
