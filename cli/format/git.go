@@ -90,12 +90,25 @@ func GitSourceWarnings(s gitspec.Source) []string {
 func WriteGitSource(w io.Writer, s gitspec.Source) {
 	row := GitSourceRows([]gitspec.Source{s})[0]
 	lines := [][2]string{
-		{"Stack", s.Stack}, {"URL", s.URL}, {"Follows", row.Branch}, {"Interval", s.Interval.String()},
-		{"Files", joinAll(s.Files, ", ")}, {"Env files", joinAll(s.EnvFiles, ", ")}, {"Profiles", joinAll(s.Profiles, ", ")},
-		{"Chart", s.Chart}, {"Values", joinAll(s.Values, ", ")}, {"Prune", strconv.FormatBool(s.Prune || s.Chart != "")},
-		{"Secret", s.Secret}, {"Registry secret", s.RegistrySecret}, {"Age key", strconv.FormatBool(s.HasAgeKey)}, {"Grants", joinAll(s.Grants, ", ")},
-		{"Status", row.Status}, {"Commit", strings.TrimSpace(row.Commit + " " + row.Subject)}, {"Last poll", row.LastPoll},
-		{"Changed by hand", row.Changed}, {"Error", row.Error},
+		{"Stack", s.Stack},
+		{"URL", s.URL},
+		{"Follows", row.Branch},
+		{"Interval", s.Interval.String()},
+		{"Files", joinAll(s.Files, ", ")},
+		{"Env files", joinAll(s.EnvFiles, ", ")},
+		{"Profiles", joinAll(s.Profiles, ", ")},
+		{"Chart", s.Chart},
+		{"Values", joinAll(s.Values, ", ")},
+		{"Prune", strconv.FormatBool(s.Prune || s.Chart != "")},
+		{"Secret", s.Secret},
+		{"Registry secret", s.RegistrySecret},
+		{"Age key", strconv.FormatBool(s.HasAgeKey)},
+		{"Grants", joinAll(s.Grants, ", ")},
+		{"Status", row.Status},
+		{"Commit", strings.TrimSpace(row.Commit + " " + row.Subject)},
+		{"Last poll", row.LastPoll},
+		{"Changed by hand", row.Changed},
+		{"Error", row.Error},
 	}
 	for _, warning := range GitSourceWarnings(s) {
 		lines = append(lines, [2]string{"Warning", warning})

@@ -36,8 +36,8 @@ func TokenRows(credentials []access.Credential, now time.Time) []TokenRow {
 		rows[i].ID, rows[i].Type, rows[i].CreatedAt, rows[i].CreatedBy = c.ID, c.Type, timestamp(c.CreatedAt), c.CreatedBy
 		rows[i].Owner = c.Owner
 		rows[i].Parent = c.Parent
-		for _, scope := range c.Also {
-			rows[i].Stacks += "; " + describeScope(scope)
+		if len(c.Also) > 0 {
+			rows[i].Stacks += "; " + describeScopes(c.Also)
 		}
 	}
 	return rows
@@ -71,8 +71,8 @@ func WriteIdentity(w io.Writer, i access.Identity, now time.Time) error {
 	if row.Grants != "" {
 		text += "Grants:   " + row.Grants + "\n"
 	}
-	for _, scope := range i.Also {
-		text += "Also:     " + describeScope(scope) + "\n"
+	if len(i.Also) > 0 {
+		text += "Also:     " + describeScopes(i.Also) + "\n"
 	}
 	if !i.ExpiresAt.IsZero() {
 		text += "Expires:  " + row.Expires + "\n"
@@ -81,10 +81,13 @@ func WriteIdentity(w io.Writer, i access.Identity, now time.Time) error {
 	return err
 }
 
-func describeScope(s access.Scope) string {
-	text := string(s.Role) + " of " + cmp.Or(strings.Join(s.Stacks, ","), "all stacks")
-	if len(s.Grants) > 0 {
-		text += " with " + joinAll(s.Grants, ",")
+func describeScopes(scopes []access.Scope) string {
+	texts := make([]string, len(scopes))
+	for i, s := range scopes {
+		texts[i] = string(s.Role) + " of " + cmp.Or(strings.Join(s.Stacks, ","), "all stacks")
+		if len(s.Grants) > 0 {
+			texts[i] += " with " + joinAll(s.Grants, ",")
+		}
 	}
-	return text
+	return strings.Join(texts, "; ")
 }

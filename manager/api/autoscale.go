@@ -40,7 +40,7 @@ func (a *API) presentAutoscaler(v *state.View, s *state.Service) autoscale.Statu
 	}
 	status := query.PresentAutoscaler(v, s, last, time.Now())
 	status.Warnings = control.SplitWarnings(v, s)
-	if allowed, reason := quota.Replicas(v.Whole(), s, int(query.Deref(s.AutoscalePolicy()).Min)); reason != "" {
+	if allowed, reason := quota.Replicas(v.Whole(), s, query.Deref(s.AutoscalePolicy()).Min); reason != "" {
 		status.Warnings = append(status.Warnings, fmt.Sprintf("service %s can have only %d replicas, which is below its minimum: %s", s.Spec.Name, allowed, reason))
 	}
 	return status

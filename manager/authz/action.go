@@ -23,7 +23,7 @@ func action(rt route.Route, requested string) string {
 		"exec": "run commands in containers", "archive": "copy files to or from containers", "{container}": "forward ports",
 		"top": "list the processes of containers", "kill": "kill containers", "upload": "upload images", "run": "run one-off tasks",
 		"connect": "connect containers to networks", "disconnect": "disconnect containers from networks",
-		"providers": "manage providers", "rules": "manage providers", "{rule}": "manage providers",
+		"providers": "manage providers", "rules": "manage providers", "{rule}": "manage providers", "volume-backups": "read backup repositories",
 	}
 	verbs := map[route.Verb]string{route.Get: "read", route.Update: "change", route.Delete: "remove", route.Exec: "access", route.Proxy: "use"}
 	if rt.Resource == route.Stacks {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/go-git/go-git/v5/plumbing"
@@ -46,11 +45,7 @@ func withTimeout[T any](ctx context.Context, timeout time.Duration, step func(co
 	}
 }
 
-// allowMultiAck is for Azure DevOps, which requires it. The library lacks it only for a clone that has commits already.
-var allowMultiAck = sync.OnceFunc(func() { transport.UnsupportedCapabilities = []capability.Capability{capability.ThinPack} })
-
 func (r *repository) connect(ctx context.Context) (*packp.AdvRefs, error) {
-	allowMultiAck()
 	endpoint, err := transport.NewEndpoint(r.spec.URL)
 	if err != nil {
 		return nil, err
@@ -75,6 +70,8 @@ func (r *repository) close(ctx context.Context) {
 
 // head returns the branch or the tag of the source, with its commit.
 func (r *repository) head(ctx context.Context) (_ *plumbing.Reference, err error) {
+	// Azure DevOps requires multi_ack, which the library lacks only for a clone that has commits already.
+	transport.UnsupportedCapabilities = []capability.Capability{capability.ThinPack}
 	if r.advertised, err = withTimeout(ctx, r.listTimeout, r.connect); err != nil {
 		return nil, r.explain(err)
 	}
@@ -130,7 +127,7 @@ func (r *repository) fetch(ctx context.Context, name plumbing.ReferenceName) (*m
 	if err != nil {
 		return nil, err
 	}
-	defer response.Close()
+	defer response.Close() //nolint:errcheck // it was only read
 	var pack io.Reader = response
 	if offered.Supports(capability.Sideband64k) || offered.Supports(capability.Sideband) {
 		pack = sideband.NewDemuxer(sideband.Sideband64k, response)

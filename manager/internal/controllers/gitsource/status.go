@@ -61,6 +61,9 @@ func unpromotedService(v *state.View, stack string) string {
 
 // waitsFor returns what must end before the next commit is deployed, or "".
 func waitsFor(v *state.View, s *state.GitSource) string {
+	if s.Plan != "" {
+		return "the end of its dry run"
+	}
 	if v.StackStopped(s.Spec.Stack) {
 		return "the start of the stack, which is stopped"
 	}

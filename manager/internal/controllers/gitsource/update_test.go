@@ -73,6 +73,9 @@ func TestADryRunDeploysNothingAndEnds(t *testing.T) {
 	if plan := s.source().Plan; plan != "a [2J\nb" {
 		t.Errorf("the plan is %q", plan)
 	}
+	if Present(s.View(), s.source()).WaitsFor == "" {
+		t.Error("it polls again, which would put off its removal")
+	}
 	if s.reconcile(s.source().UpdatedAt.Add(failedTrialTime)); s.source() != nil {
 		t.Error("the source is left")
 	}

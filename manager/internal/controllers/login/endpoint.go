@@ -36,14 +36,16 @@ func mayNeedAnotherForm(err error) bool {
 }
 
 // clientAuth is a way in which a client identifies itself. An issuer does not say which one a client is registered for.
-type clientAuth struct{ basic, idInForm, secretInForm bool }
+type clientAuth int
 
-var (
-	onlyBasic     = clientAuth{basic: true}
-	basicWithID   = clientAuth{basic: true, idInForm: true}
-	secretInForm  = clientAuth{idInForm: true, secretInForm: true}
-	withoutSecret = clientAuth{idInForm: true}
+const (
+	onlyBasic clientAuth = iota
+	basicWithID
+	secretInForm
+	withoutSecret
 )
+
+func (a clientAuth) isBasic() bool { return a == onlyBasic || a == basicWithID }
 
 // post sends a form as the client, and decodes the response. It tries further ways while the endpoint refuses the
 // client, which it does before it uses up a code. If it refuses all, the error is the first.
@@ -53,7 +55,7 @@ func (i *issuer) post(ctx context.Context, spec access.ProviderSpec, ways []clie
 	}
 	takesBasic := len(i.metadata.AuthMethods) == 0 || slices.Contains(i.metadata.AuthMethods, "client_secret_basic")
 	for _, way := range ways {
-		if way.basic && !takesBasic {
+		if way.isBasic() && !takesBasic {
 			continue
 		}
 		request, err := way.request(ctx, spec, endpoint, maps.Clone(form))
@@ -69,10 +71,10 @@ func (i *issuer) post(ctx context.Context, spec access.ProviderSpec, ways []clie
 }
 
 func (a clientAuth) request(ctx context.Context, spec access.ProviderSpec, endpoint string, form url.Values) (*http.Request, error) {
-	if a.idInForm {
+	if a != onlyBasic {
 		form.Set("client_id", spec.ClientID)
 	}
-	if a.secretInForm {
+	if a == secretInForm {
 		form.Set("client_secret", spec.ClientSecret)
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, strings.NewReader(form.Encode()))
@@ -80,7 +82,7 @@ func (a clientAuth) request(ctx context.Context, spec access.ProviderSpec, endpo
 		return nil, err
 	}
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	if a.basic {
+	if a.isBasic() {
 		request.SetBasicAuth(url.QueryEscape(spec.ClientID), url.QueryEscape(spec.ClientSecret))
 	}
 	return request, nil

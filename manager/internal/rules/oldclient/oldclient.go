@@ -74,6 +74,7 @@ func taggedFields(t reflect.Type) (fields []field) {
 	return fields
 }
 
+//nolint:gochecknoglobals // a constant table
 var specFields = sync.OnceValue(func() []field { return taggedFields(reflect.TypeFor[specs]()) })
 
 // Check refuses changes that clear a field above the level of the request's client. A rollback may clear any.

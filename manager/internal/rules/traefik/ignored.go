@@ -27,7 +27,7 @@ const (
 )
 
 // remedies has the next step for some keys of a service's load balancer.
-var remedies = map[string]string{
+var remedies = map[string]string{ //nolint:gochecknoglobals // a constant table
 	"healthcheck":    "give the service a healthcheck, which keeps requests from tasks that fail it",
 	"passhostheader": "tasks get the Host of the request",
 	"server":         "all requests go to the tasks of this service",
