@@ -170,6 +170,12 @@ type Source struct {
 	Plan   string `json:",omitempty"`
 }
 
+// Adopts reports whether the services of the stack, if it has any, are not from this source yet.
+func (s Source) Adopts() bool {
+	hasNeverConverged := s.Strict && s.Live.Hash == ""
+	return s.New || hasNeverConverged
+}
+
 // Absence describes a task that does not ask for the status of its source.
 type Absence struct {
 	// Task is its state, with its error if it has one.

@@ -9,14 +9,18 @@ import (
 	"shoal/cli/internal/gap"
 )
 
-// recordUnset records a variable that the value at p uses, and that is not set.
-func (r *reader) recordUnset(n *yaml.Node, p path, name string, isOptional bool) {
+// recordVariable records one that the value at p uses.
+func (r *reader) recordVariable(n *yaml.Node, p path, name string, isOptional bool) {
 	if name == projectName {
 		return
 	}
 	at := r.source.place
 	at.line = n.Line
 	v := gap.Variable{Name: name, Place: finding{place: at, path: p}.String(), Optional: isOptional || r.source.extended}
+	if v.Text, v.IsSet = r.env[name]; !v.IsSet {
+		_, rest, _ := strings.Cut(strings.ReplaceAll(n.Value, ":-", "-"), "${"+name+"-")
+		v.Text, _, _ = strings.Cut(rest, "}")
+	}
 	switch parts := p.parts(); {
 	case parts[0] == "services" && len(parts) > 2:
 		v.Service = parts[1]
@@ -24,6 +28,9 @@ func (r *reader) recordUnset(n *yaml.Node, p path, name string, isOptional bool)
 		v.Entry = parts[len(parts)-1]
 	case parts[0] == "name", strings.HasPrefix(parts[0], "x-") && parts[0] != "x-route-options":
 		return // an anchor is read again where it is used
+	case len(parts) > 1:
+		v.Key = parts[0]
+		v.Entry = parts[1]
 	}
 	if isListItem := strings.HasPrefix(v.Entry, "["); isListItem {
 		v.Entry, _, _ = strings.Cut(n.Value, "=")
@@ -53,10 +60,24 @@ func (c *converter) gaps() gap.List {
 			v.Optional = true // another may extend it
 			v.Service = ""
 		}
+		if v.Service == "" && v.Key == "secrets" {
+			v.Entry = c.named(v.Entry, c.secret(v.Entry))
+		}
+		if v.Service == "" && v.Key == "configs" {
+			v.Entry = c.named(v.Entry, c.config(v.Entry))
+		}
 		if v.Service != "" {
 			v.Service = c.scope(v.Service, "")
 		}
 		list.Variables = append(list.Variables, v)
+	}
+	for key, s := range c.p.Services {
+		if len(s.EnvFiles) > 0 {
+			list.ReadEnvFiles = append(list.ReadEnvFiles, c.scope(key, ""))
+		}
+	}
+	for key := range c.p.DisabledServices {
+		list.Disabled = append(list.Disabled, c.scope(key, ""))
 	}
 	return list
 }

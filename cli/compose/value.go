@@ -234,9 +234,7 @@ func (r *reader) fill(n *yaml.Node, p path, text string) string {
 		if lacksDefault && !r.source.extended {
 			r.unset(n, p, name)
 		}
-		if !ok {
-			r.recordUnset(n, p, name, !lacksDefault)
-		}
+		r.recordVariable(n, p, name, !lacksDefault)
 		if filled += len(v); filled > maxFilled {
 			return "", true
 		}

@@ -125,7 +125,13 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 	a.refreshStackVolumes(r.Context(), &d.Spec)
 	hosts := a.hostNetworksFor(r.Context(), name, &d.Spec)
 	return a.writeStack(w, r, body, d.Plan, d.Message, func(v *state.View) (*deploy.StackPlan, error) {
-		return deploy.PlanDeploy(v, name, &d, hosts, time.Now(), id.New)
+		p, err := deploy.PlanDeploy(v, name, &d, hosts, time.Now(), id.New)
+		if err != nil {
+			return nil, err
+		}
+		warnings, err := gitsource.CheckAdoption(v, name, authz.CallerOf(r.Context()).Credential, d.Spec, p.Out.Actions)
+		p.Out.Warnings = append(p.Out.Warnings, warnings...)
+		return p, err
 	})
 }
 

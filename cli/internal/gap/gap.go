@@ -6,17 +6,24 @@ package gap
 type List struct {
 	Variables []Variable
 	Mounts    []Mount
+	// ReadEnvFiles has the services with an env_file, and Disabled those that no profile enables.
+	ReadEnvFiles, Disabled []string
 }
 
-// Variable is a use of one that is not set.
+// Variable is a use of one in interpolation.
 type Variable struct {
 	Name  string
 	Place string // file, line and key, as the start of a message
-	// Optional means that the files have a default, or may not use the place.
+	// IsSet means that a file has given it a value. Another machine may have had a different one.
+	IsSet bool
+	// Optional means that it is set, or that the files have a default or may not use the place.
 	Optional bool
+	// Text is its value or its default, if that is known.
+	Text string
 	// Service is a name in the cluster, or "" if any service may use the place. Key is below it, such as "image".
+	// Outside services, Key is the top-level one.
 	Service, Key string
-	// Entry is the name of the container's variable, if Key is "environment".
+	// Entry is the name of the container's variable, if Key is "environment", or that of a top-level secret or config.
 	Entry string
 }
 

@@ -44,7 +44,7 @@ func (p *poll) readChart(ctx context.Context, d *digester) error {
 	if err != nil {
 		return err
 	}
-	if p.source.New {
+	if p.source.Adopts() {
 		defaults, _ := os.ReadFile(filepath.Join(dir, "values.yaml")) // a chart need not have any
 		p.compare = func(ctx context.Context) error { return p.checkReleaseValues(ctx, defaults, documents) }
 	}

@@ -81,15 +81,7 @@ func (p *poll) arguments(commit gitspec.Commit) []string {
 		args = []string{"app", "upgrade", "--install", "--reset-values", "--hide-notes", "--timeout=" + gitspec.DeployTimeout.String()}
 		operands = append(operands, filepath.Join(p.checkoutDir(), spec.Chart))
 	}
-	addAll := func(flag string, values []string) {
-		for _, value := range values {
-			args = append(args, "--"+flag+"="+value)
-		}
-	}
-	addAll("compose-file", spec.Files)
-	addAll("env-file", spec.EnvFiles)
-	addAll("profile", spec.Profiles)
-	addAll("values", spec.Values)
+	args = append(args, fileArguments(spec)...)
 	if p.source.DryRun {
 		args = append(args, "--dry-run")
 	}
@@ -101,4 +93,17 @@ func (p *poll) arguments(commit gitspec.Commit) []string {
 	}
 	args = append(args, "--detach", "--message="+plain.Line(commit.Short()+" "+commit.Subject, maxMessageBytes))
 	return append(args, operands...)
+}
+
+func fileArguments(spec gitspec.Spec) (args []string) {
+	addAll := func(flag string, values []string) {
+		for _, value := range values {
+			args = append(args, "--"+flag+"="+value)
+		}
+	}
+	addAll("compose-file", spec.Files)
+	addAll("env-file", spec.EnvFiles)
+	addAll("profile", spec.Profiles)
+	addAll("values", spec.Values)
+	return args
 }

@@ -89,8 +89,8 @@ func (r *repository) commitOf(name plumbing.ReferenceName) plumbing.Hash {
 
 func (r *repository) followed() (plumbing.ReferenceName, error) {
 	exists := func(name plumbing.ReferenceName) bool { return !r.commitOf(name).IsZero() }
-	branch := plumbing.NewBranchReferenceName(r.spec.Branch)
-	switch tag := plumbing.NewTagReferenceName(r.spec.Tag); {
+	branch := plumbing.NewBranchReferenceName(strings.TrimPrefix(r.spec.Branch, "refs/heads/"))
+	switch tag := plumbing.NewTagReferenceName(strings.TrimPrefix(r.spec.Tag, "refs/tags/")); {
 	case exists(branch):
 		return branch, nil
 	case exists(tag):

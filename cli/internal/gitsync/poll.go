@@ -45,8 +45,9 @@ type poll struct {
 	source     gitspec.Source
 	repository *repository
 
-	omitted  []string // from the checkout
-	warnings []string
+	omitted         []string // from the checkout
+	warnings        []string
+	ignoresOverride bool
 	// compare refuses what the commit would take from the running stack. It may be nil.
 	compare func(context.Context) error
 }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
+	"io/fs"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/containerd/errdefs"
 
 	"shoal/api/gitspec"
 )
@@ -31,17 +33,18 @@ func (p *poll) relative(message string) string {
 	return strings.NewReplacer(p.checkoutDir()+"/", "", p.checkoutDir(), "the repository").Replace(message)
 }
 
-// describe adds why a file that an error names cannot be read.
+// describe adds what an error means for a source.
 func (p *poll) describe(err error) string {
 	if errors.As(err, new(hostPathError)) {
 		return err.Error()
 	}
 	message := p.relative(err.Error())
-	for _, name := range p.omitted {
-		if strings.Contains(message, filepath.Base(name)) {
-			return fmt.Sprintf("%s; a source leaves out %s, like every file above %d MiB and the largest parts of a commit above %d MiB",
-				message, name, maxFileBytes>>20, gitspec.MaxCheckoutBytes>>20)
-		}
+	if errdefs.IsPermissionDenied(err) {
+		return message + "; 'shoal git add' and 'shoal git update' take --grant"
+	}
+	if strings.Contains(message, fs.ErrPermission.Error()) && len(p.omitted) > 0 { // the loaders keep only the text
+		return fmt.Sprintf("%s: a source leaves out every file above %d MiB, and the largest parts of a commit above %d MiB",
+			message, maxFileBytes>>20, gitspec.MaxCheckoutBytes>>20)
 	}
 	return message
 }

@@ -2,6 +2,7 @@ package gitsync
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +20,7 @@ import (
 
 	"shoal/api/client"
 	"shoal/api/gitspec"
+	"shoal/api/stackspec"
 	"shoal/cli/compose"
 	"shoal/internal/wire"
 )
@@ -55,6 +58,7 @@ func (s situation) write(t *testing.T, dir string) {
 func (s situation) cluster(t *testing.T) *client.Client {
 	t.Helper()
 	var running []swarm.Service
+	var deployed stackspec.Spec
 	if s.local != nil {
 		laptop := filepath.Join(t.TempDir(), "laptop")
 		s.write(t, laptop)
@@ -63,11 +67,16 @@ func (s situation) cluster(t *testing.T) *client.Client {
 		if err != nil {
 			t.Fatal(err)
 		}
+		deployed = project.Spec
 		running = append(running, swarm.Service{Spec: project.Spec.Services[0].ServiceSpec})
 	}
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.URL.Path, "/releases/") {
 			http.NotFound(w, r)
+			return
+		}
+		if r.Method == http.MethodPost {
+			wire.WriteJSON(w, planOf(r, deployed))
 			return
 		}
 		wire.WriteJSON(w, running)
@@ -82,11 +91,24 @@ func (s situation) cluster(t *testing.T) *client.Client {
 	return api
 }
 
+func planOf(r *http.Request, deployed stackspec.Spec) (plan stackspec.Plan) {
+	var wanted stackspec.Deploy
+	_ = json.NewDecoder(r.Body).Decode(&wanted)
+	plan.Actions = []stackspec.Action{{Kind: "service", Name: "shop_db", Old: &deployed.Services[0], New: &wanted.Spec.Services[0]}}
+	if !reflect.DeepEqual(deployed.Secrets, wanted.Spec.Secrets) {
+		plan.Actions = append(plan.Actions, stackspec.Action{Kind: "secret", Name: deployed.Secrets[0].Name, Action: stackspec.Recreate})
+	}
+	return plan
+}
+
 // read does what a poll does between its checkout and its deploy. It returns the error, or "accepted" with the files and the warnings.
 func (s situation) read(t *testing.T) (outcome, digest string) {
 	t.Helper()
 	p := &poll{Task: Task{Stack: "shop", WorkDir: t.TempDir()}, api: s.cluster(t)}
 	p.source = gitspec.Source{Spec: gitspec.Spec{Stack: "shop", Chart: s.chart}, New: !s.isLater && !s.isOld, Strict: !s.isOld}
+	if s.isLater {
+		p.source.Live.Hash = "earlier"
+	}
 	s.write(t, p.checkoutDir())
 	t.Chdir(p.checkoutDir())
 	err := p.chooseFiles()
@@ -126,9 +148,19 @@ func TestNoVariableLosesItsValue(t *testing.T) {
 			{keys: "extends: {file: base.yaml, service: base}", committed: files{"base.yaml": "services: {base: {" + optional + "}}"}, local: env},
 			{committed: files{"compose.yaml": "x-app: &app {" + optional + "}\nservices: {db: {<<: *app, image: box}}"}, local: env},
 			{local: files{".env": "TAG=2"}},
+			{keys: `deploy: {replicas: "${N:-1}"}`, local: files{".env": "N=2"}},
+			{keys: `x-route: "${DOMAIN:-localhost}:80"`, local: files{".env": "DOMAIN=shop.test"}},
 		},
+		"STAGE is not set, so secret shop_pw would lose": {{
+			keys: "secrets: [pw]", rest: `secrets: {pw: {file: "${STAGE:-dev}"}}`, committed: files{"dev": "1", "prod": "2"}, local: files{".env": "STAGE=prod"},
+		}},
+		"has another value.*--env-file": {{keys: required, committed: files{".env": "DB_PASSWORD=dev"}, local: env}},
+		`both files with -c.*"shoal deploy --compose-file=compose.yaml shop"`: {{
+			keys: "environment: [A=dev]", committed: files{"compose.override.yaml": "services: {db: {environment: [A=hunter2]}}"}, local: files{},
+		}},
 		"would lose the value of DB_PASSWORD": {
 			{keys: "environment: [DB_PASSWORD]", local: env, isLater: true},
+			{keys: "env_file: .env", committed: files{".env": "DB_PASSWORD=dev"}, local: env},
 			{keys: "env_file: [{path: .env, required: false}]", local: env},
 			{local: files{"compose.override.yaml": "services: {db: {environment: [DB_PASSWORD=hunter2]}}"}},
 		},
@@ -136,6 +168,12 @@ func TestNoVariableLosesItsValue(t *testing.T) {
 			{keys: required, committed: env, local: files{}},
 			{keys: required, local: files{}, isOld: true},
 			{keys: optional, local: files{}},
+			{keys: required, committed: files{".env": "DB_PASSWORD=next"}, local: env, isLater: true},
+			{committed: files{".env": "TAG=3"}, local: files{".env": "TAG=2"}},
+			{
+				keys:  `environment: [VERSION=2, "DB=db2:${PORT:-5432}"], deploy: {replicas: "${N:-1}"}`,
+				local: files{"compose.override.yaml": `services: {db: {environment: [VERSION=1, "DB=db1:5432"]}}`},
+			},
 			{keys: optional, local: env, isLater: true},
 			{keys: `command: "echo $$DB_PASSWORD", build: {context: ., args: ["A=$DB_PASSWORD"]}`},
 			{rest: "  debug: {image: box, profiles: [debug], " + required + "}"},

@@ -1,9 +1,11 @@
 package gitsync
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/filters"
@@ -11,6 +13,7 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/cli/compose"
+	"shoal/cli/internal/gap"
 	"shoal/cli/kube"
 )
 
@@ -37,6 +40,7 @@ func (p *poll) chooseFiles() error {
 	case others == "":
 	case p.source.Strict:
 		p.source.Files = names[:1]
+		p.ignoresOverride = true
 		p.warnings = append(p.warnings, fmt.Sprintf("%s is not read: to deploy it, name both files with -c", others))
 	case p.source.New: // the cluster cannot store the choice yet
 		return fmt.Errorf("the repository has %s besides %s: name the files to deploy with -c", others, names[0])
@@ -65,15 +69,31 @@ func (p *poll) readStack(ctx context.Context, d *digester) error {
 		options.Decrypt = d.key.Decrypt
 	}
 	project, err := compose.Load(ctx, options)
+	if err != nil && p.source.New {
+		return fmt.Errorf("%w\na source has only the committed files; encrypt secret ones with age", err)
+	}
 	if err != nil {
 		return err
 	}
-	p.compare = func(ctx context.Context) error {
-		running, err := p.api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", stackspec.Label+"="+p.Stack))})
-		if err != nil {
-			return err
-		}
-		return review{project: project, running: running, dir: d.dir, isFirst: p.source.New, isStrict: d.isStrict}.check()
-	}
+	p.compare = func(ctx context.Context) error { return p.reviewProject(ctx, project) }
 	return d.addProject(project)
+}
+
+func (p *poll) reviewProject(ctx context.Context, project *compose.Project) error {
+	running, err := p.api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", stackspec.Label+"="+p.Stack))})
+	if err != nil {
+		return err
+	}
+	r := review{
+		spec: p.source.Spec, project: project, running: running, dir: p.checkoutDir(),
+		isFirst: p.source.Adopts(), isStrict: p.isStrict(), hasAgeKey: p.source.HasAgeKey, ignoresOverride: p.ignoresOverride,
+	}
+	hasUnset := slices.ContainsFunc(project.Gaps.Variables, func(v gap.Variable) bool { return !v.IsSet })
+	if r.isFirst && hasUnset && len(running) > 0 {
+		for _, m := range project.ShippedMounts() { // as the deploy does, so that they need no grant
+			m.Source = stackspec.ShippedSource
+		}
+		r.plan, err = p.api.DeployStack(ctx, p.Stack, stackspec.Deploy{Spec: project.Spec, Prune: p.source.Prune, Plan: true})
+	}
+	return cmp.Or(r.check(), project.LocateError(err))
 }

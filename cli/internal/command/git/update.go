@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"shoal/api/access"
 	"shoal/api/client"
 	"shoal/api/gitspec"
 	"shoal/cli/command"
+	"shoal/cli/progress"
 )
 
 const updateHelp = `Changes only what is given; an empty value removes a setting. --grant and --age-key add to those of the source.
@@ -46,6 +48,9 @@ func (f *updateFlags) run(ctx context.Context, s *command.Shell, api *client.Cli
 	if err != nil {
 		return err
 	}
+	if f.Changed("age-key") && ageKey == "" {
+		return command.BadFlag("age-key", "", "it only adds a key; 'shoal secret set %s-age-key FILE' replaces all", old.Service)
+	}
 	spec := f.applyTo(old.Spec)
 	if spec.Grants, err = f.grantsAfter(old.Grants); err != nil {
 		return err
@@ -58,17 +63,25 @@ func (f *updateFlags) run(ctx context.Context, s *command.Shell, api *client.Cli
 		fmt.Fprintf(s.Out, "stack %s: the source is changed, and reads the repository after %s\n", name, cmp.Or(updated.WaitsFor, "'shoal git resume "+name+"'"))
 		return nil
 	}
-	last, err := await(ctx, s, api, f.wait, name, updated.SyncsRequested)
-	hasBroken := old.Failure.Error == "" && last.Failure.Error != "" && last.SyncsDone >= updated.SyncsRequested
-	switch {
-	case err == nil:
+	return f.awaitOrUndo(ctx, s, api, old, updated)
+}
+
+func (f *updateFlags) awaitOrUndo(ctx context.Context, s *command.Shell, api *client.Client, old, updated gitspec.Source) error {
+	last, err := await(ctx, s, api, f.wait, old.Stack, updated.SyncsRequested)
+	if err == nil {
 		return nil
-	case !hasBroken || len(f.removedGrants) > 0: // an admin's restriction stays
-		return fmt.Errorf("%w\nthe source has the new settings", err)
 	}
-	if _, errUndo := api.UpdateGitSource(context.WithoutCancel(ctx), gitspec.Update{Spec: old.Spec, Generation: updated.Generation}); errUndo != nil {
-		return fmt.Errorf("%w\nthe source has the new settings: %w", err, errUndo)
+	hasBroken := old.Failure.Error == "" && last.Failure.Error != "" && last.SyncsDone >= updated.SyncsRequested
+	if !hasBroken || len(f.removedGrants) > 0 { // an admin's restriction stays
+		fmt.Fprintf(s.Err, "The source of stack %s keeps the new settings.\n", old.Stack)
+		return err
 	}
+	restored, errUndo := api.UpdateGitSource(context.WithoutCancel(ctx), gitspec.Update{Spec: old.Spec, Generation: updated.Generation})
+	if errUndo != nil {
+		return fmt.Errorf("%w\nthe source keeps the new settings: %w", err, errUndo)
+	}
+	// Until its next poll, a corrected command would take the source for one that was failing anyway.
+	_, _ = await(ctx, s, api, progress.WaitFlags{Quiet: true, Timeout: time.Minute}, old.Stack, restored.SyncsRequested)
 	return fmt.Errorf("%w\nthe source has its former settings again", err)
 }
 

@@ -71,11 +71,17 @@ func withService(v *state.View, s *state.GitSource, changes []state.Change, now 
 	return slices.Concat(changes, service, []state.Change{state.Put(s)}), err
 }
 
+func errStillAdded(stack string) error {
+	return apierr.Conflict(`stack %s already has a Git source that is being added or tried: wait for that, or run "shoal git rm %[1]s"`, stack)
+}
+
 func checkCreate(v *state.View, spec gitspec.Spec) error {
 	isRelease := query.Deref(v.Release(spec.Stack)).OwnsStack
 	switch {
 	case !v.HasLevel(state.LevelGitSources):
 		return &state.LevelError{Kind: state.KindGitSource, Name: spec.Stack, Required: state.LevelGitSources, Current: v.Cluster().CurrentLevel()}
+	case v.GitSource(spec.Stack) != nil && !v.GitSource(spec.Stack).Confirmed:
+		return errStillAdded(spec.Stack)
 	case v.GitSource(spec.Stack) != nil:
 		return apierr.Conflict(`stack %s already has a Git source: change it with "shoal git update"`, spec.Stack)
 	case len(slices.Collect(v.GitSources())) >= gitspec.MaxSources:

@@ -52,7 +52,7 @@ func checkUpdate(v *state.View, old *state.GitSource, update gitspec.Update) err
 	case !v.HasLevel(state.LevelGitUpdates):
 		return &state.LevelError{Kind: state.KindGitSource, Name: update.Stack, Field: "an update", Required: state.LevelGitUpdates, Current: v.Cluster().CurrentLevel()}
 	case !old.Confirmed:
-		return apierr.Conflict(`the Git source of stack %s is still being added: wait for that, or run "shoal git rm %[1]s"`, update.Stack)
+		return errStillAdded(update.Stack)
 	case update.Generation != old.Status.Generation:
 		return apierr.Conflict("the Git source of stack %s was changed in the meantime: try again", update.Stack)
 	case (update.Chart == "") != (old.Spec.Chart == ""):
