@@ -62,7 +62,9 @@ func identityRow(i access.Identity, now time.Time) TokenRow {
 func WriteIdentity(w io.Writer, i access.Identity, now time.Time) error {
 	row := identityRow(i, now)
 	text := fmt.Sprintf("Name:     %s\nRole:     %s\nStacks:   %s\n", row.Name, row.Role, row.Stacks)
-	if i.Login.Provider != "" {
+	if len(i.Also) > 0 {
+		text += fmt.Sprintf("Login:    %s, by %d rules of provider %s\n", i.Login.User, len(i.Scopes()), i.Login.Provider)
+	} else if i.Login.Provider != "" {
 		text += fmt.Sprintf("Login:    %s, by rule %d of provider %s\n", i.Login.User, i.Login.Rule, i.Login.Provider)
 	}
 	if i.Role == access.Admin && !i.Unrestricted() {

@@ -34,14 +34,11 @@ func (a *API) createCertificate(w http.ResponseWriter, r *http.Request, in api.C
 		return apierr.Invalid("field CSR: expected a certificate signing request in PEM")
 	}
 	request := access.CreateRequest{Name: in.Name, Rights: access.Rights{Role: access.Admin}, CSR: in.CSR}
-	v := a.config.Store.View()
-	if v.CredentialByName(in.Name) != nil { // a renewal, which must not end the old one
+	renewed := a.config.Store.View().CredentialByName(in.Name)
+	if renewed != nil { // it stays valid
 		request.Name = fmt.Sprintf("%.55s-%.8s", in.Name, id.New())
 	}
-	if request.Name != in.Name && v.HasLevel(state.LevelOwners) { // so that the name still finds it
-		request.Owner = in.Name
-	}
-	out, err := a.createCredential(r, request, body)
+	out, err := a.createCredential(r, request, body, renewed)
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func (a *API) createToken(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out, err := a.createCredential(r, in, request)
+	out, err := a.createCredential(r, in, request, nil)
 	if err != nil {
 		return err
 	}
@@ -55,8 +55,8 @@ func (a *API) createToken(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// createCredential does not use commit, which would store the response and with it the token.
-func (a *API) createCredential(r *http.Request, in access.CreateRequest, body []byte) (out access.CreateResponse, _ error) {
+// createCredential does not use commit, which would store the response and with it the token. renewed may be nil.
+func (a *API) createCredential(r *http.Request, in access.CreateRequest, body []byte, renewed *state.Credential) (out access.CreateResponse, _ error) {
 	if err := checkTokenRequest(in); err != nil {
 		return out, err
 	}
@@ -76,6 +76,9 @@ func (a *API) createCredential(r *http.Request, in access.CreateRequest, body []
 		return out, err
 	}
 	lineage.Assign(a.config.Store.View(), c, caller, in.Owner)
+	if renewed != nil {
+		lineage.Inherit(a.config.Store.View(), c, renewed)
+	}
 	out, err = a.issue(r.Context(), c, in.CSR)
 	if err != nil {
 		return out, err

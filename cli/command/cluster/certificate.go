@@ -134,6 +134,9 @@ func runCertificate(ctx context.Context, s *command.Shell, request access.Create
 		return err
 	}
 	_, err = fmt.Fprintf(s.Out, certificateUsage, dir, addr, cmp.Or(answer.ExpiresAt, cert.NotAfter).UTC().Format(time.RFC3339))
+	if request.Role == "" {
+		fmt.Fprintln(s.Out, "It grants administrator access, because --role was not given.")
+	}
 	fmt.Fprintln(s.Out, revocationNote(answer.Name, isIrrevocable))
 	return err
 }

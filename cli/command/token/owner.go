@@ -109,7 +109,11 @@ func confirm(s *command.Shell) *command.Command {
 			if !isConfirmed && !s.Confirm("Should all of these have access?") {
 				return errors.New("nothing was confirmed: first revoke the others with 'shoal token rm' and 'shoal provider disallow'")
 			}
-			return command.NeedsUpgrade(api.ConfirmTokens(ctx), "this command")
+			if err := api.ConfirmTokens(ctx); err != nil {
+				return command.NeedsUpgrade(err, "this command")
+			}
+			fmt.Fprintln(s.Out, "Confirmed.")
+			return nil
 		}),
 	}
 }

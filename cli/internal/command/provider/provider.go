@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"shoal/api/access"
 	"shoal/api/client"
@@ -146,8 +147,13 @@ func update(s *command.Shell) *command.Command {
 		if err != nil {
 			return err
 		}
+		before, _ := api.ListProviders(ctx) // the update fails too
 		if _, err := api.UpdateProvider(ctx, args[0], connection); err != nil {
 			return err
+		}
+		matchedAll := slices.ContainsFunc(before, func(p access.Provider) bool { return p.Name == args[0] && p.Match == access.MatchAll })
+		if matchedAll && connection.Match == access.MatchFirst {
+			s.Warn([]string{"its users must log in again, and get only the first rule that matches: check the order with 'shoal provider ls'"})
 		}
 		fmt.Fprintln(s.Out, args[0])
 		return nil

@@ -52,6 +52,14 @@ func Assign(v *state.View, c *state.Credential, caller authz.Caller, owner strin
 	c.Origin.Owner = cmp.Or(owner, c.Origin.Owner)
 }
 
+// Inherit follows Assign for a credential that renews another under a new name. It ends with that one's holder.
+func Inherit(v *state.View, c, renewed *state.Credential) {
+	if v.HasLevel(state.LevelOwners) {
+		c.Origin.Owner = originOf(v, renewed).Owner
+		c.Origin.Ancestors = append(c.Origin.Ancestors, renewed.Identity.Name)
+	}
+}
+
 func below(v *state.View, parent *state.Credential) access.Origin {
 	origin := originOf(v, parent)
 	origin.Parent = parent.Type() + " " + parent.Identity.Name
