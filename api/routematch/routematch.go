@@ -42,6 +42,13 @@ func Predict[T any](candidates []*T, routeOf func(*T) *ingress.Route, sample ing
 	return Select(matching, routeOf, path, req)
 }
 
+// Outranks reports whether Traefik would give the router of a wildcard host a request that r matches too.
+func Outranks(wildcard, r *ingress.Route) bool {
+	isOnlyForHTTP := wildcard.TLS == ingress.TLSOff && !wildcard.IsRefusal()
+	servesHTTP := r.TLS == ingress.TLSOff || r.AllowHTTP
+	return r.IsRouter() && wildcard.Priority >= r.Priority && (servesHTTP || !isOnlyForHTTP)
+}
+
 func matchesPath(r *ingress.Route, path string) bool {
 	hasPrefix := strings.HasPrefix(path, r.Path) || r.IgnoreCase && HasPrefixFold(path, r.Path)
 	switch {

@@ -47,6 +47,7 @@ func TestEndingAPersonsAccess(t *testing.T) {
 		leaver.must("certificate --irrevocable desktop "+dir, "token rm desktop")
 		withCertificate := fmt.Sprintf("--tlscacert %[1]s/ca.pem --tlscert %[1]s/cert.pem --tlskey %[1]s/key.pem node ls", dir)
 		s.follower.remoteUser(t).must(withCertificate)
+		leaver.must("certificate desktop "+t.TempDir(), "token rm desktop-", "administrator")
 		pipeline := s.tokenOf(leaver, fmt.Sprint("--role deployer ci", i))
 		s.admin.must(fmt.Sprint("token update --owner shop-team ci", i))
 		leaver.must("logout")
@@ -60,6 +61,17 @@ func TestEndingAPersonsAccess(t *testing.T) {
 		}
 		s.follower.remoteUser(t).refused(withCertificate, "revoked")
 		pipeline.must("stack ls")
+	}
+}
+
+func TestARenewedCertificateKeepsItsOwner(t *testing.T) {
+	t.Parallel()
+	admin := form(t, 1, 0).machines[0].admin(t)
+	for _, person := range []string{"dev@example.com", "desktop"} {
+		admin.must("certificate --role admin --owner dev@example.com desktop " + t.TempDir())
+		admin.must("certificate desktop " + t.TempDir())
+		admin.must("token rm -f --owner " + person)
+		admin.await("token ls -q", "")
 	}
 }
 
@@ -156,4 +168,21 @@ func TestAnOlderClientDropsNoSetting(t *testing.T) {
 	_, response := m.call(http.MethodPost, "/shoal/v1/volume-classes/vault", class, nil)
 	harness.Contains(t, response, "FSType", "upgrade the client")
 	admin.must("volume class inspect vault", "xfs")
+}
+
+func TestAWildcardRouterAboveAnotherStack(t *testing.T) {
+	t.Parallel()
+	m := form(t, 1, 0).machines[0]
+	admin := m.admin(t)
+	withRule := func(rule string) string {
+		return `services: {web: {image: "web:1", deploy: {replicas: 0}, labels: [traefik.http.services.a.loadbalancer.server.port=80,
+  traefik.http.middlewares.office.ipallowlist.sourcerange=192.0.2.0/24, traefik.http.routers.a.middlewares=office,
+  traefik.http.routers.a.entrypoints=web, 'traefik.http.routers.a.rule=` + rule + `']}}`
+	}
+	admin.must("route settings --traefik-labels")
+	admin.must(admin.deployLine("blog", withRule(`Host("blog.a.test")`)))
+	wildcard := admin.deployLine("shop", withRule(`Host("*.a.test") && PathPrefix("/admin")`))
+	m.deployer(t, "shop", "--stack shop --grant host:*.a.test").refused(wildcard, "could restrict the routers of another stack")
+	admin.must(wildcard)
+	admin.must("route ls", "blog.a.test/admin responds with 403")
 }

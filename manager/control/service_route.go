@@ -58,7 +58,7 @@ func withoutRoutes(routes, others []ingress.Route) []ingress.Route {
 // SkippedRoutes says why a stored service lacks routes that it asks for.
 func SkippedRoutes(v *state.View, s *state.Service) []string {
 	wanted, skipped, _ := query.WantedRoutes(v, s) // after an error, the service has kept its routes
-	return append(skipped, inactiveRoutes(v, s, wanted)...)
+	return slices.Concat(skipped, inactiveRoutes(v, s, wanted), wildcardWarnings(v, s, s.ActiveRoutes))
 }
 
 func inactiveRoutes(v *state.View, s *state.Service, wanted []ingress.Route) []string {
@@ -163,6 +163,7 @@ func RouteWarnings(v *state.View, s *state.Service) []string {
 	}
 	warnings = append(warnings, blockedRouteWarnings(v, s, active)...)
 	warnings = append(warnings, chainWarnings(v, active)...)
+	warnings = append(warnings, wildcardWarnings(v, s, active)...)
 	warnings = append(warnings, labelWarnings(v, s)...)
 	if selectsCanary(active) && v.UpdateStrategy(s) == (rollout.Strategy{}) {
 		warnings = append(warnings, "canary_header and canary_cookie have no effect without a canary or blue-green strategy")
@@ -171,7 +172,7 @@ func RouteWarnings(v *state.View, s *state.Service) []string {
 		warnings = append(warnings, "routes do not work on the nodes where shoal is not upgraded yet")
 	}
 	if len(active) == 0 && hasUnreadTraefikLabels(v, s) {
-		warnings = append(warnings, `Traefik's labels create no routes: unless you run Traefik, run "shoal route settings --traefik-labels"`)
+		warnings = append(warnings, `Traefik's labels create no routes: unless you run Traefik, run "shoal route settings --traefik-labels", first with --dry-run`)
 	}
 	for i := range warnings {
 		warnings[i] = "service " + s.Spec.Name + ": " + warnings[i]

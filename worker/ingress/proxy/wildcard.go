@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"shoal/api/ingress"
+	"shoal/api/routematch"
 )
 
 // linkWildcards gives each host the wildcard whose routers may restrict it.
@@ -23,13 +24,8 @@ func (ix *index) linkWildcards() {
 // guarded returns the route that gets a request which both r and the route of a wildcard match. Either may be nil.
 // Traefik orders routers by priority alone. Only a restriction does so here, and it takes no requests of another stack.
 func guarded(r, wildcard *route) *route {
-	if r == nil || wildcard == nil || wildcard.refusal == nil || !r.IsRouter() {
-		return r
-	}
-	isOnlyForHTTP := wildcard.TLS == ingress.TLSOff && !wildcard.IsRefusal()
-	servesHTTPS := r.TLS != ingress.TLSOff
 	switch {
-	case wildcard.Priority < r.Priority, isOnlyForHTTP && servesHTTPS && !r.AllowHTTP:
+	case r == nil, wildcard == nil, wildcard.refusal == nil, !routematch.Outranks(wildcard.Route, r.Route):
 		return r
 	case wildcard.owner != r.owner:
 		return wildcard.refusal

@@ -42,7 +42,7 @@ func ignoredLabels(labels map[string]string) (warnings []string) {
 			continue
 		}
 		option, _, _ := strings.Cut(strings.TrimPrefix(withoutName(key), "http.services.loadbalancer."), ".")
-		warnings = append(warnings, fmt.Sprintf("label %.120q is ignored: %s", label, cmp.Or(remedies[option], "check its spelling, or remove it")))
+		warnings = append(warnings, fmt.Sprintf("label %.120q is ignored: %s", label, cmp.Or(remedies[option], "shoal has no such option, so remove or correct it")))
 	}
 	hasDefaultRouter := len(traefiklabel.Section(labels, "routers")) == 0 && len(traefiklabel.Section(labels, "middlewares")) == 0 &&
 		len(traefiklabel.Section(labels, "services")) > 0
@@ -50,6 +50,17 @@ func ignoredLabels(labels map[string]string) (warnings []string) {
 		warnings = append(warnings, "Traefik's default rule gets no route: add the label traefik.http.routers.NAME.rule")
 	}
 	return warnings
+}
+
+// checkSections refuses a list of middlewares in an unknown section, because it may have been meant to restrict a router.
+func checkSections(labels map[string]string) error {
+	for _, label := range slices.Sorted(maps.Keys(labels)) {
+		key, isForHTTP := strings.CutPrefix(strings.ToLower(label), "traefik.http.")
+		if isForHTTP && !isAmong(key, "routers services middlewares") && strings.Contains(key, ".middleware") {
+			return fmt.Errorf("the label %.120q is misspelled", label)
+		}
+	}
+	return nil
 }
 
 func withoutName(key string) string {

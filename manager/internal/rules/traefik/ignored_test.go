@@ -12,7 +12,7 @@ func TestNoLabelIsIgnoredSilently(t *testing.T) {
 		balancer + "serverstransport=t@file":                                                   true,
 		balancer + "sticky.cookie.secure=true":                                                 true,
 		balancer + "server.prot=80":                                                            true,
-		"traefik.http.router.a.middlewares=m":                                                  true,
+		"traefik.http.router.a.priority=1":                                                     true,
 		"traefik.frontend.auth.basic=user":                                                     true,
 		"a.observability.accesslogs=false":                                                     true,
 		"a.middlewares=m;m.compress.excludedcontenttypes=text/event-stream":                    true,

@@ -42,6 +42,7 @@ type translator struct {
 	Source
 	services, middlewares map[string]map[string]string
 	warnings              []string
+	misspelling           error // refuses all routers
 }
 
 // candidate is one alternative of a router's rule.
@@ -66,6 +67,7 @@ func Translate(source Source) (routes []ingress.Route, warnings []string) {
 		return nil, nil
 	}
 	t.warnings = append(warnings, ignoredLabels(source.Labels)...)
+	t.misspelling = checkSections(source.Labels)
 	t.addPeerMiddlewares()
 	routers := traefiklabel.Section(source.Labels, "routers")
 	var candidates []candidate
@@ -147,7 +149,7 @@ func (t *translator) translateRouter(name string, o options) (candidates []candi
 	}
 	base := candidate{router: name}
 	base.Optional = true
-	base.err = cmp.Or(errRule, base.applyEntryPoints(o), base.applyPriority(o), t.applyService(&base.Route, o))
+	base.err = cmp.Or(errRule, base.applyEntryPoints(o), base.applyPriority(o), t.applyService(&base.Route, o), t.misspelling)
 	chain := &chain{translator: t, candidate: &base}
 	service, _ := t.serviceOf(o)
 	middlewares := append(o.list("middlewares"), options(t.services[service]).list("middlewares")...)

@@ -36,6 +36,7 @@ func TestTranslate(t *testing.T) {
 		warnings       []string
 	}{
 		{site, secure, nil},
+		{site + "traefik.http.router.a.middlewares=m", refused, []string{"is ignored", "is misspelled"}},
 		{site + "traefik.enable=false", "", nil},
 		{site + "a.entrypoints=web", secure + ",tls=off", nil},
 		{site + "a.entrypoints=web,websecure,vpn", secure, nil},
