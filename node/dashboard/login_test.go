@@ -171,3 +171,21 @@ func TestAttemptsAreBounded(t *testing.T) {
 		t.Errorf("%d addresses are stored and %d attempts allowed", len(a.counts), allowed)
 	}
 }
+
+func TestLogoutRevokesOnlyTheTokenOfAProvidersLogin(t *testing.T) {
+	for provider, want := range map[string]bool{"company": true, "": false} {
+		f := newFixture(t)
+		identity := access.Identity{Name: "ada"}
+		identity.Login.Provider = provider
+		token := f.createToken(identity)
+		var isRevoked atomic.Bool
+		f.daemon.HandleFunc("DELETE /shoal/v1/login", func(_ http.ResponseWriter, r *http.Request) {
+			isRevoked.Store(r.Header.Get("Authorization") == "Bearer "+token)
+		})
+		user := f.logIn(token)
+		f.send(user, request(http.MethodPost, "/logout", nil, "X-CSRF-Token", user.csrf))
+		if f.loggedIn(user) || isRevoked.Load() != want {
+			t.Errorf("provider %q: logged in %t, revoked %t", provider, f.loggedIn(user), isRevoked.Load())
+		}
+	}
+}

@@ -106,7 +106,7 @@ func withActions[T any](items []T, actions func(T) []action) []row[T] {
 	return mapped(items, func(item T) row[T] { return row[T]{item, actions(item)} })
 }
 
-// mayChange is for objects that do not name their stack. Callers see only those in their scope.
+// mayChange is for objects that do not name their stack. The manager refuses those that the caller may only view.
 func (r request) mayChange() bool {
 	return r.Identity.Role == access.Deployer || r.Identity.Role == access.Admin
 }

@@ -104,7 +104,7 @@ func loadChartForm(ctx context.Context, r request) (chartForm, error) {
 		return chartForm{}, err
 	}
 	release := r.FormValue("upgrade")
-	if !r.mayChange() {
+	if !r.Identity.CanDeploy(release) {
 		release = "" // its values are not for viewers
 	}
 	form, err := r.catalog.Form(ctx, c, release)
