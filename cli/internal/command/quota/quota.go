@@ -15,6 +15,7 @@ import (
 	"shoal/api/client"
 	"shoal/api/quotaspec"
 	"shoal/api/stackspec"
+	"shoal/api/usage"
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/option"
@@ -120,13 +121,17 @@ func (o *setOptions) run(ctx context.Context, s *command.Shell, api *client.Clie
 	return nil
 }
 
-// limitWarnings names the services whose tasks would be killed with the default memory limit.
-func limitWarnings(ctx context.Context, api *client.Client, q quotaspec.Spec) (warnings []string) {
+func limitWarnings(ctx context.Context, api *client.Client, q quotaspec.Spec) []string {
 	services, errServices := api.ServiceList(ctx, swarm.ServiceListOptions{})
 	usages, errUsage := api.ServiceUsage(ctx)
 	if err := cmp.Or(errServices, errUsage); err != nil {
 		return []string{"cannot compare the default memory limit with what services use: " + err.Error()}
 	}
+	return aboveDefaultLimit(q, services, usages)
+}
+
+// aboveDefaultLimit names the services whose tasks would be killed with the default memory limit.
+func aboveDefaultLimit(q quotaspec.Spec, services []swarm.Service, usages []usage.ServiceUsage) (warnings []string) {
 	used := map[string]int64{}
 	for _, u := range usages {
 		for _, t := range u.Tasks {
