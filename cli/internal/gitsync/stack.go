@@ -70,7 +70,7 @@ func (p *poll) readStack(ctx context.Context, d *digester) error {
 	}
 	project, err := compose.Load(ctx, options)
 	if err != nil && p.source.New {
-		return fmt.Errorf("%w\na source has only the committed files; encrypt secret ones with age", err)
+		return fmt.Errorf("%w\nif the files work on your machine, commit what is missing, and encrypt secret files with age", err)
 	}
 	if err != nil {
 		return err

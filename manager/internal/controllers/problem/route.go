@@ -119,7 +119,7 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 	reason := "errors"
 	if name := r.ForwardAuth.Service; name != "" && !query.AuthResponds(f.view, r.ForwardAuth) {
 		reason = "login"
-		cause = "service " + name + " of forward_auth has no route or no ready task"
+		cause = "service " + name + " of forward_auth is missing or has no ready task"
 		fix = "shoal route ls"
 	} else if !hasReadyTask(f.view, s) && !hasNoReplicas(s) {
 		reason = "tasks"
