@@ -71,7 +71,7 @@ func (a *API) createCredential(r *http.Request, in access.CreateRequest, body []
 	if in.TTL > 0 {
 		c.Identity.ExpiresAt = now.Add(in.TTL)
 	}
-	plan := func(v *state.View) ([]state.Change, error) { return planToken(v, c, key, now) }
+	plan := func(v *state.View) ([]state.Change, error) { return planToken(v, c, caller, key, now) }
 	if err := a.preview(r.Context(), plan); err != nil { // before a CA signs anything
 		return out, err
 	}
@@ -88,7 +88,10 @@ func (a *API) createCredential(r *http.Request, in access.CreateRequest, body []
 }
 
 // planToken stores the credential's ID as the outcome of the request, so that a retry replaces the credential whose response was lost.
-func planToken(v *state.View, c *state.Credential, key string, now time.Time) ([]state.Change, error) {
+func planToken(v *state.View, c *state.Credential, parent authz.Caller, key string, now time.Time) ([]state.Change, error) {
+	if err := parent.CheckCredential(v, now); err != nil { // a revocation since the request began has missed c
+		return nil, err
+	}
 	if key == "" {
 		return control.PlanCredential(v, c, now)
 	}
