@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"regexp"
 	"slices"
 	"strings"
@@ -42,9 +41,9 @@ func (p *poll) describe(err error) string {
 	if errdefs.IsPermissionDenied(err) {
 		return message + "; 'shoal git add' and 'shoal git update' take --grant"
 	}
-	if strings.Contains(message, fs.ErrPermission.Error()) && len(p.omitted) > 0 { // the loaders keep only the text
-		return fmt.Sprintf("%s: a source leaves out every file above %d MiB, and the largest parts of a commit above %d MiB",
-			message, maxFileBytes>>20, gitspec.MaxCheckoutBytes>>20)
+	if len(p.omitted) > 0 { // the loaders' errors have no type that tells whether one is the cause
+		return fmt.Sprintf("%s\na source cannot read files above %d MiB or the largest parts of a commit above %d MiB, such as %s",
+			message, maxFileBytes>>20, gitspec.MaxCheckoutBytes>>20, p.omitted[0])
 	}
 	return message
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -52,6 +53,9 @@ func (f *updateFlags) run(ctx context.Context, s *command.Shell, api *client.Cli
 		return command.BadFlag("age-key", "", "it only adds a key; 'shoal secret set %s-age-key FILE' replaces all", old.Service)
 	}
 	spec := f.applyTo(old.Spec)
+	if !f.Changed("secret") && sendsSecretElsewhere(old.Spec, spec) {
+		return fmt.Errorf(`the URL is on another server, which would get the secret %s: name the secret for it with --secret, or pass --secret ""`, spec.Secret)
+	}
 	if spec.Grants, err = f.grantsAfter(old.Grants); err != nil {
 		return err
 	}
@@ -83,6 +87,16 @@ func (f *updateFlags) awaitOrUndo(ctx context.Context, s *command.Shell, api *cl
 	// Until its next poll, a corrected command would take the source for one that was failing anyway.
 	_, _ = await(ctx, s, api, progress.WaitFlags{Quiet: true, Timeout: time.Minute}, old.Stack, restored.SyncsRequested)
 	return fmt.Errorf("%w\nthe source has its former settings again", err)
+}
+
+// sendsSecretElsewhere reports whether a token would go to another server. An SSH key is never sent.
+func sendsSecretElsewhere(old, next gitspec.Spec) bool {
+	if next.Secret == "" || next.UsesSSH() {
+		return false
+	}
+	from, errFrom := url.Parse(old.URL)
+	to, errTo := url.Parse(next.URL)
+	return cmp.Or(errFrom, errTo) == nil && !strings.EqualFold(from.Hostname(), to.Hostname())
 }
 
 func replace[T any](isGiven bool, setting *T, value T) {
