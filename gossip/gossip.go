@@ -41,9 +41,10 @@ const (
 	// get around; 4 would leave none. Six seconds is the minimum: above ten nodes
 	// memberlist multiplies it by log10 of their number.
 	suspicionMult = 6
-	// retransmitMult 6 instead of 4: a node that wakes up spends its first
-	// messages, the protest among them, on stale probes.
-	retransmitMult = 6
+	// retransmitMult is how often each node passes a message on, to random members; above nine
+	// nodes, memberlist multiplies it. A node that resumes spends some on stale probes. With 6, one
+	// member in 4,000 misses its refutation and declares it dead. An idle cluster has no such messages.
+	retransmitMult = 12
 	// reclaim lets a node that died come back under another address.
 	reclaim = 30 * time.Second
 	// rejoin is how often, at the least, a seed that is not seen alive is tried
