@@ -7,12 +7,14 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
 
 	shoalapi "shoal/api"
+	"shoal/api/assignment"
 	"shoal/api/client"
 	"shoal/api/runspec"
 	"shoal/cli/command"
@@ -26,10 +28,16 @@ type endpoint struct {
 	Protocol         swarm.PortConfigProtocol
 	// AllNodes means that the routing mesh also serves the port on the other nodes.
 	AllNodes bool
+	// conflicts names the nodes on which another program keeps the port.
+	conflicts string
 }
 
 // describe returns a sentence such as "web is reachable at 192.0.2.1:80/tcp".
 func (e endpoint) describe(state string) string {
+	if e.conflicts != "" {
+		return fmt.Sprintf("%s is not reachable at port %d/%s of %s, where another program uses that port: stop that program, or publish another port",
+			e.Service, e.Port, e.Protocol, e.conflicts)
+	}
 	line := fmt.Sprintf("%s is %s at %s/%s", e.Service, state, net.JoinHostPort(e.Host, fmt.Sprint(e.Port)), e.Protocol)
 	if e.AllNodes {
 		line += ", and at this port of every node"
@@ -40,7 +48,7 @@ func (e endpoint) describe(state string) string {
 // describeFromOutside connects to the port, at the public address of its node if there is one.
 func (e endpoint) describeFromOutside(ctx context.Context, nodes []shoalapi.Node, connects func(context.Context, netip.AddrPort) bool) string {
 	i := slices.IndexFunc(nodes, func(n shoalapi.Node) bool { return n.Status.Addr == e.Host })
-	isTestable := i >= 0 && e.Protocol == swarm.PortConfigProtocolTCP
+	isTestable := i >= 0 && e.Protocol == swarm.PortConfigProtocolTCP && e.conflicts == ""
 	if !isTestable {
 		return e.describe("published")
 	}
@@ -98,7 +106,10 @@ func endpoints(ctx context.Context, api *client.Client, stack string) (found []e
 		names[s.ID] = s.Spec.Name
 		for _, p := range s.Endpoint.Ports {
 			if p.PublishMode != swarm.PortConfigPublishModeHost {
-				found = append(found, endpoint{s.Spec.Name, anyNode, p.PublishedPort, p.TargetPort, p.Protocol, true})
+				found = append(found, endpoint{
+					Service: s.Spec.Name, Host: anyNode, Port: p.PublishedPort, TargetPort: p.TargetPort, Protocol: p.Protocol,
+					AllNodes: true, conflicts: nodesWithConflict(nodes, p),
+				})
 			}
 		}
 	}
@@ -108,13 +119,30 @@ func endpoints(ctx context.Context, api *client.Client, stack string) (found []e
 		}
 		for _, p := range t.Status.PortStatus.Ports {
 			host := cmp.Or(boundAddress(t.Spec.Run, p), addrs[t.NodeID])
-			found = append(found, endpoint{names[t.ServiceID], host, p.PublishedPort, p.TargetPort, p.Protocol, false})
+			found = append(found, endpoint{Service: names[t.ServiceID], Host: host, Port: p.PublishedPort, TargetPort: p.TargetPort, Protocol: p.Protocol})
 		}
 	}
 	slices.SortFunc(found, func(a, b endpoint) int {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Port, b.Port), cmp.Compare(a.Host, b.Host))
 	})
 	return slices.Compact(found), nil
+}
+
+// nodesWithConflict names the ready nodes that leave a port of the routing mesh to a program on their host.
+func nodesWithConflict(nodes []swarm.Node, p swarm.PortConfig) string {
+	port := fmt.Sprintf("%s/%d", p.Protocol, p.PublishedPort)
+	var names []string
+	for _, n := range nodes {
+		conflicts := strings.Split(n.Description.Engine.Labels[assignment.PortConflictsLabel], ",")
+		if n.Status.State == swarm.NodeStateReady && slices.Contains(conflicts, port) {
+			names = append(names, n.Description.Hostname)
+		}
+	}
+	slices.Sort(names)
+	if len(names) > maxLines {
+		return fmt.Sprintf("%d nodes", len(names))
+	}
+	return strings.Join(names, ", ")
 }
 
 // readyAddrs returns the addresses of the ready nodes by ID, and the one to show for the routing mesh.

@@ -3,9 +3,13 @@ package stack
 import (
 	"context"
 	"net/netip"
+	"strings"
 	"testing"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api"
+	"shoal/api/assignment"
 )
 
 func TestPortIsReachableOnlyAfterAConnection(t *testing.T) {
@@ -23,5 +27,27 @@ func TestPortIsReachableOnlyAfterAConnection(t *testing.T) {
 		if got := e.describeFromOutside(t.Context(), []api.Node{node}, onlyHTTP); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestPortOfAnotherProgramIsNotReachable(t *testing.T) {
+	node := func(name string, state swarm.NodeState, conflicts string) (n swarm.Node) {
+		n.Description.Hostname = name
+		n.Description.Engine.Labels = map[string]string{assignment.PortConflictsLabel: conflicts}
+		n.Status.State = state
+		n.Status.Addr = "192.0.2.1"
+		return n
+	}
+	nodes := []swarm.Node{
+		node("h1", swarm.NodeStateReady, "tcp/22,tcp/9443"),
+		node("h2", swarm.NodeStateReady, "udp/9443,tcp/94"),
+		node("h3", swarm.NodeStateDown, "tcp/9443"),
+	}
+	e := endpoint{Service: "web", Host: "192.0.2.1", Port: 9443, Protocol: "tcp"}
+	e.conflicts = nodesWithConflict(nodes, swarm.PortConfig{PublishedPort: e.Port, Protocol: e.Protocol})
+	otherProgram := func(context.Context, netip.AddrPort) bool { return true }
+	got := e.describeFromOutside(t.Context(), []api.Node{{Node: nodes[0]}}, otherProgram)
+	if want := "web is not reachable at port 9443/tcp of h1, where"; !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
