@@ -17,7 +17,7 @@ func TestValidate(t *testing.T) {
 		{Spec{URL: "git@git.example.com:acme/shop.git", Secret: "key", KnownHosts: "host key"}, "<nil>"},
 		{Spec{URL: "ssh://git@git.example.com:2222/shop.git", Secret: "key"}, "--known-hosts"},
 		{Spec{URL: "https://user:hunter2@git.example.com/shop.git"}, "contains credentials"},
-		{Spec{URL: "https://hunter2@git.example.com/shop.git"}, "contains credentials"},
+		{Spec{URL: "https://hunter2@git.example.com/shop.git"}, "needs credentials"},
 		{Spec{URL: "https://acme@git.example.com/shop.git", Secret: "token", Tag: "v1.2"}, "<nil>"},
 		{Spec{URL: "https://ghp_hunter2@git.example.com/shop.git", Secret: "token"}, "contains credentials"},
 		{Spec{URL: url, Tag: "v*"}, "one tag"},

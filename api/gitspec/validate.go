@@ -70,10 +70,12 @@ func (s Spec) validateURL() error {
 		return fmt.Errorf("invalid URL: with %.20s, anybody on the network could change what is deployed; %s", u.Scheme, forms)
 	}
 	_, hasPassword := u.User.Password()
-	mayBeToken := u.Scheme == "https" && u.User != nil && (s.Secret == "" || tokenLike.MatchString(u.User.Username()))
-	if hasPassword || mayBeToken {
-		return errors.New("invalid URL: it contains credentials; put TOKEN or USER:PASSWORD in a secret, and name that with --secret; " +
-			"for a public repository, remove the user")
+	hasUser := u.Scheme == "https" && u.User != nil
+	switch {
+	case hasPassword, hasUser && tokenLike.MatchString(u.User.Username()):
+		return errors.New("invalid URL: it contains credentials; put TOKEN or USER:PASSWORD in a secret, and name that with --secret")
+	case hasUser && s.Secret == "": // the user may be a token
+		return errors.New("invalid URL: it has a user, which needs credentials; put TOKEN in a secret, and name that with --secret, or remove the user")
 	}
 	return nil
 }
@@ -86,7 +88,7 @@ func (s Spec) validateTrust() error {
 		return errors.New("SSH requires a key: store a deploy key with 'shoal secret create', and name it with --secret")
 	case s.UsesSSH() && strings.TrimSpace(s.KnownHosts) == "":
 		return errors.New("SSH requires the server's host key: save the output of 'ssh-keyscan HOST', check it, and pass it with --known-hosts")
-	case s.UsesSSH() && s.CACert != "":
+	case s.UsesSSH() && s.CACert != "" && s.Chart == "": // the dependencies of a chart use HTTPS
 		return errors.New("a CA certificate has no effect with SSH: remove --ca-file")
 	case !s.UsesSSH() && s.KnownHosts != "":
 		return errors.New("known hosts have no effect with HTTPS: remove --known-hosts")

@@ -73,7 +73,7 @@ func (c *converter) encryptedVariables(f types.EnvFile, vars types.Mapping, look
 		return nil, err
 	}
 	own := types.Mapping{}
-	if differing, err = c.parseVariables(plaintext, f.Format, own, firstOf(lookup, own)); err != nil {
+	if differing, err = c.parseVariables(f.Path, plaintext, f.Format, own, firstOf(lookup, own)); err != nil {
 		return nil, errors.New("it is no valid environment file: decrypt it, and check that each line is NAME=VALUE") // err can quote a value
 	}
 	for name, value := range own {

@@ -20,11 +20,11 @@ func FuzzVariables(f *testing.F) {
 		if err := os.WriteFile(file, append([]byte("PASSWORD=hunter2\n"), text...), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		found, err := readVariables(types.Mapping{"HOME": "/root"}, []string{file})
+		found, err := new(input).readVariables(types.Mapping{"HOME": "/root"}, []string{file})
 		if err != nil && strings.Contains(err.Error(), "hunter2") {
 			t.Fatalf("it tells the password: %v", err)
 		}
-		again, errAgain := readVariables(types.Mapping{"HOME": "/root"}, []string{file})
+		again, errAgain := new(input).readVariables(types.Mapping{"HOME": "/root"}, []string{file})
 		if (err == nil) != (errAgain == nil) || len(found) != len(again) {
 			t.Fatalf("read twice: %v %v, %v %v", found, err, again, errAgain)
 		}

@@ -1,13 +1,41 @@
 package compose
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
 
+	"shoal/cli/compose/internal/envfile"
 	"shoal/cli/internal/gap"
 )
+
+// recordIncomplete precedes the parsing of a file for interpolation.
+func (in *input) recordIncomplete(file string, f envfile.File, lookup envfile.Lookup) {
+	incomplete := f.Incomplete(in.withGaps(lookup))
+	if in.incomplete == nil {
+		in.incomplete = map[string]string{}
+	}
+	replacing := types.Mapping{}
+	_ = f.ParseLiteral(replacing) // the caller reports an error
+	for name := range replacing {
+		delete(in.incomplete, name)
+	}
+	for _, name := range incomplete {
+		in.incomplete[name] = file
+	}
+}
+
+// withGaps returns a lookup for File.Incomplete.
+func (in *input) withGaps(lookup envfile.Lookup) envfile.Lookup {
+	return func(name string) (string, bool) {
+		if in.incomplete[name] != "" {
+			return envfile.Missing, true
+		}
+		return lookup(name)
+	}
+}
 
 // recordVariable records one that the value at p uses.
 func (r *reader) recordVariable(n *yaml.Node, p path, name string, isOptional bool) {
@@ -52,9 +80,33 @@ func (c *converter) recordUnshipped(p path, v types.ServiceVolumeConfig, isCreat
 	})
 }
 
+// incomplete adds the variables for interpolation that the enabled services use to those of their env files.
+func (c *converter) incomplete() []gap.Incomplete {
+	var used []string
+	for _, v := range c.report.gaps.Variables {
+		if _, isDisabled := c.p.DisabledServices[v.Service]; !isDisabled && v.Key != "build" {
+			used = append(used, v.Name)
+		}
+	}
+	for _, s := range c.p.Services {
+		for name, value := range s.Environment {
+			if isPassedOn := value == nil || *value == c.in.env[name]; isPassedOn {
+				used = append(used, name)
+			}
+		}
+	}
+	found := c.report.gaps.Incomplete
+	for _, name := range slices.Sorted(slices.Values(used)) {
+		if file := c.in.incomplete[name]; file != "" {
+			found = append(found, gap.Incomplete{File: file, Name: name})
+		}
+	}
+	return found
+}
+
 // gaps gives services their names in the cluster.
 func (c *converter) gaps() gap.List {
-	list := gap.List{Mounts: c.report.gaps.Mounts}
+	list := gap.List{Mounts: c.report.gaps.Mounts, Incomplete: c.incomplete()}
 	for _, v := range c.report.gaps.Variables {
 		if _, isDisabled := c.p.DisabledServices[v.Service]; isDisabled {
 			v.Optional = true // another may extend it

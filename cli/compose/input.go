@@ -28,9 +28,11 @@ type input struct {
 	broken   brokenEnv
 	namedEnv []string // by --env-file
 	envFiles []string // absolute; those that were read, also for services
-	profiles []string
-	decrypt  func([]byte) ([]byte, error) // nil without a key
-	raw      bool                         // variables are left as they are
+	// incomplete has the file of each variable in env whose value lacks a part.
+	incomplete map[string]string
+	profiles   []string
+	decrypt    func([]byte) ([]byte, error) // nil without a key
+	raw        bool                         // variables are left as they are
 	// rendered is set when the documents come from a chart. It replaces the file system.
 	rendered *Rendered
 }

@@ -254,7 +254,7 @@ func (s *scan) include(src *source, p path, v any, dir string, env types.Mapping
 	if standard := filepath.Join(project, ".env"); config["env_file"] == nil && localfile.Check(standard, maxFile) == nil {
 		envFiles = []string{standard}
 	}
-	more, err := readVariables(env, envFiles)
+	more, err := s.in.readVariables(env, envFiles)
 	if err != nil {
 		s.fail(src, p.next("env_file"), s.nearest(src, p.next("env_file")), "%v", err)
 		return

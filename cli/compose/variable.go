@@ -12,6 +12,7 @@ import (
 
 	"shoal/cli/compose/internal/envfile"
 	"shoal/cli/internal/agefile"
+	"shoal/cli/internal/gap"
 	"shoal/cli/internal/localfile"
 )
 
@@ -24,7 +25,7 @@ func (in *input) readEnv(files []string) error {
 		}
 		files = []string{standard}
 	}
-	more, err := readVariables(in.env, files)
+	more, err := in.readVariables(in.env, files)
 	in.env = in.env.Merge(more)
 	if err == nil {
 		in.recordEnvFiles(files...)
@@ -40,7 +41,7 @@ func (in *input) recordEnvFiles(names ...string) {
 	}
 }
 
-func readVariables(env types.Mapping, files []string) (types.Mapping, error) {
+func (in *input) readVariables(env types.Mapping, files []string) (types.Mapping, error) {
 	silenceLibrary()
 	found := types.Mapping{}
 	var expanded expansion
@@ -54,7 +55,9 @@ func readVariables(env types.Mapping, files []string) (types.Mapping, error) {
 			f, err = envfile.Decode(content)
 		}
 		if err == nil {
-			err = f.Parse(found, expanded.counting(firstOf(env.Resolve, found)))
+			lookup := firstOf(env.Resolve, found)
+			in.recordIncomplete(name, f, lookup)
+			err = f.Parse(found, expanded.counting(lookup))
 			err = cmp.Or(expanded.err(), err)
 		}
 		if err != nil {
@@ -82,10 +85,10 @@ func (c *converter) variables(name, format string, vars types.Mapping, lookup en
 	if err != nil {
 		return nil, err
 	}
-	return c.parseVariables(content, format, vars, lookup)
+	return c.parseVariables(name, content, format, vars, lookup)
 }
 
-func (c *converter) parseVariables(content []byte, format string, vars types.Mapping, lookup envfile.Lookup) (differing []int, err error) {
+func (c *converter) parseVariables(name string, content []byte, format string, vars types.Mapping, lookup envfile.Lookup) (differing []int, err error) {
 	if c.read += len(content); c.read > maxRead {
 		return nil, errors.New("environment files exceed 64 MiB in total: use fewer or smaller files")
 	}
@@ -100,6 +103,9 @@ func (c *converter) parseVariables(content []byte, format string, vars types.Map
 	case c.in.rendered != nil:
 		return nil, f.ParseLiteral(vars)
 	default:
+		for _, variable := range f.Incomplete(c.in.withGaps(lookup)) {
+			c.report.gaps.Incomplete = append(c.report.gaps.Incomplete, gap.Incomplete{File: name, Name: variable})
+		}
 		err = f.Parse(vars, lookup)
 		return f.Differences(vars), err
 	}

@@ -60,6 +60,11 @@ func newHTTPClient(ctx context.Context, o Options, maxBytes int64) (*http.Client
 
 func tlsConfig(o Options) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: o.InsecureSkipTLSVerify} //nolint:gosec // the user asked for it
+	if o.FurtherCAs != "" {
+		system, _ := x509.SystemCertPool() // nil if there is none
+		config.RootCAs = cmp.Or(system, x509.NewCertPool())
+		config.RootCAs.AppendCertsFromPEM([]byte(o.FurtherCAs))
+	}
 	if o.CAFile != "" {
 		data, err := os.ReadFile(o.CAFile)
 		if err != nil {

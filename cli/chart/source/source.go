@@ -37,8 +37,10 @@ type Options struct {
 	Username, Password        string
 	PassCredentials           bool // to every host that the repository refers to
 	CertFile, KeyFile, CAFile string
-	InsecureSkipTLSVerify     bool
-	PlainHTTP                 bool
+	// FurtherCAs are in PEM. Unlike CAFile, they add to the authorities of the system.
+	FurtherCAs            string
+	InsecureSkipTLSVerify bool
+	PlainHTTP             bool
 
 	RepositoryConfig, RepositoryCache string
 

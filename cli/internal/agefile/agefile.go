@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 
 	"filippo.io/age"
@@ -76,4 +77,6 @@ func (k *Key) Decrypt(data []byte) ([]byte, error) {
 }
 
 // IsSOPS reports whether data has a value that SOPS has encrypted.
-func IsSOPS(data []byte) bool { return bytes.Contains(data, []byte("ENC[AES256_GCM,data:")) }
+func IsSOPS(data []byte) bool { return sopsValue.Match(data) }
+
+var sopsValue = regexp.MustCompile(`ENC\[AES256_GCM,data:[\w+/=\\]*,iv:[\w+/=\\]+,tag:`)

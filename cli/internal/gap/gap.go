@@ -6,6 +6,8 @@ package gap
 type List struct {
 	Variables []Variable
 	Mounts    []Mount
+	// Incomplete has those variables of env files that the stack uses.
+	Incomplete []Incomplete
 	// ReadEnvFiles has the services with an env_file, and Disabled those that no profile enables.
 	ReadEnvFiles, Disabled []string
 }
@@ -26,6 +28,9 @@ type Variable struct {
 	// Entry is the name of the container's variable, if Key is "environment", or that of a top-level secret or config.
 	Entry string
 }
+
+// Incomplete is a variable in an env file whose value uses one that is not set and has no default.
+type Incomplete struct{ File, Name string }
 
 // Mount is a bind mount that is not shipped, and whose path depends on where the files are read.
 type Mount struct {

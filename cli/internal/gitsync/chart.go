@@ -37,7 +37,7 @@ func (p *poll) readChart(ctx context.Context, d *digester) error {
 	if err := d.addDir(dir); err != nil {
 		return err
 	}
-	if err := d.addDependencies(ctx, dir); err != nil || !d.isStrict {
+	if err := d.addDependencies(ctx, dir, source.Options{FurtherCAs: p.source.CACert}); err != nil || !d.isStrict {
 		return err
 	}
 	loaded, err := chart.Load(dir)
@@ -81,14 +81,14 @@ func (d *digester) addDir(dir string) error {
 }
 
 // addDependencies fetches those that are not committed. Equal files give equal archives.
-func (d *digester) addDependencies(ctx context.Context, dir string) error {
+func (d *digester) addDependencies(ctx context.Context, dir string, options source.Options) error {
 	dependencies, err := source.Dependencies(dir)
 	if !slices.ContainsFunc(dependencies, func(d source.Dependency) bool { return d.Status != "ok" }) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, dependencyTimeout)
 	defer cancel()
-	if err := source.BuildDependencies(ctx, dir, source.Options{}); err != nil {
+	if err := source.BuildDependencies(ctx, dir, options); err != nil {
 		return err
 	}
 	return d.addDir(filepath.Join(dir, "charts"))

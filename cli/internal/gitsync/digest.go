@@ -9,7 +9,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"shoal/api/gitspec"
@@ -23,6 +25,15 @@ type digester struct {
 	out      io.Writer
 	key      *agefile.Key // nil if the source has none
 	isStrict bool
+	// submodules are relative to dir.
+	submodules []string
+	// decrypted has the ciphertext of the files that the stack decrypts.
+	decrypted map[string]bool
+}
+
+func (d *digester) decrypt(ciphertext []byte) ([]byte, error) {
+	d.decrypted[string(ciphertext)] = true
+	return d.key.Decrypt(ciphertext)
 }
 
 // digest also refuses what a source cannot deploy. It is keyed, because viewers could otherwise test guesses of a secret.
@@ -33,7 +44,10 @@ func (p *poll) digest(ctx context.Context) (string, error) {
 		return "", err
 	}
 	sum := hmac.New(sha256.New, token)
-	d := &digester{dir: p.checkoutDir(), out: sum, isStrict: p.isStrict()}
+	d := &digester{dir: p.checkoutDir(), out: sum, isStrict: p.isStrict(), decrypted: map[string]bool{}}
+	if _, err := os.Stat(".gitmodules"); err == nil || d.isStrict { // version 1.1.0 has accepted those that it does not list
+		d.submodules = p.omitted.submodules
+	}
 	var err error
 	if keyText != nil {
 		if d.key, err = agefile.ParseKey(string(keyText)); err != nil {
@@ -77,18 +91,35 @@ func (d *digester) addProject(project *compose.Project) error {
 			return errors.New(project.Locate(fmt.Sprintf("service %s_%s: it has build without image: build and push the image in CI, and name it in image", project.Name, b.Service)))
 		}
 	}
-	if err := checkSubmodules(d.dir, project.Spec.Services); err != nil {
+	if err := checkSubmodules(d.dir, d.submodules, project.Spec.Services); err != nil {
 		return errors.New(project.Locate(err.Error()))
 	}
 	return d.addSpec(project)
 }
 
+// checkShipped checks a mounted file, or each file of a mounted directory.
+func (d *digester) checkShipped(source string) error {
+	target, err := filepath.EvalSymlinks(source)
+	if err != nil {
+		return err
+	}
+	return filepath.WalkDir(target, func(name string, _ fs.DirEntry, _ error) error {
+		data, _ := os.ReadFile(name) // it may be a directory
+		isUsedElsewhere := name != target && d.decrypted[string(data)]
+		if err := checkContent(name, data); err != nil || !d.isStrict || isUsedElsewhere {
+			return err
+		}
+		if isCiphertext(data) {
+			return contentErrorf("%s would be mounted as ciphertext: make it a secret, which a source decrypts with --age-key, or move it out of the mount", name)
+		}
+		return nil
+	})
+}
+
 func (d *digester) addSpec(project *compose.Project) error {
 	var errs []error
 	for _, m := range project.ShippedMounts() {
-		if data, err := os.ReadFile(m.Source); err == nil && d.isStrict { // it may be a directory
-			errs = append(errs, checkDecrypted(m.Source, data))
-		}
+		errs = append(errs, d.checkShipped(m.Source))
 	}
 	for _, secret := range project.Spec.Secrets {
 		errs = append(errs, d.addValue("secret "+secret.Name, secret.Data))

@@ -46,7 +46,7 @@ func withTimeout[T any](ctx context.Context, timeout time.Duration, step func(co
 }
 
 func (r *repository) connect(ctx context.Context) (*packp.AdvRefs, error) {
-	endpoint, err := transport.NewEndpoint(r.spec.URL)
+	endpoint, err := transport.NewEndpoint(strings.TrimRight(r.spec.URL, "/"))
 	if err != nil {
 		return nil, err
 	}
@@ -137,17 +137,17 @@ func (r *repository) fetch(ctx context.Context, name plumbing.ReferenceName) (*m
 
 // checkout writes the files of the commit that head has found to dir, and returns the paths that it has left out.
 // The commit is zero after an error that is not its own fault.
-func (r *repository) checkout(ctx context.Context, head *plumbing.Reference, dir string) (_ gitspec.Commit, omitted []string, _ error) {
+func (r *repository) checkout(ctx context.Context, head *plumbing.Reference, dir string) (_ gitspec.Commit, omitted omissions, _ error) {
 	objects, err := withTimeout(ctx, r.fetchTimeout, func(ctx context.Context) (*memory.Storage, error) { return r.fetch(ctx, head.Name()) })
 	if errors.Is(err, errTooLarge) {
-		return gitspec.Commit{Hash: head.Hash().String()}, nil, err
+		return gitspec.Commit{Hash: head.Hash().String()}, omitted, err
 	}
 	if err != nil {
-		return gitspec.Commit{}, nil, r.explain(err)
+		return gitspec.Commit{}, omitted, r.explain(err)
 	}
 	commit, err := object.GetCommit(objects, head.Hash())
 	if err != nil {
-		return gitspec.Commit{}, nil, fmt.Errorf("%s of %s is no commit: %w", head.Name(), r.spec.URL, err)
+		return gitspec.Commit{}, omitted, fmt.Errorf("%s of %s is no commit: %w", head.Name(), r.spec.URL, err)
 	}
 	subject, _, _ := strings.Cut(strings.TrimSpace(commit.Message), "\n")
 	omitted, err = writeTree(objects, commit.TreeHash, dir, gitspec.MaxCheckoutBytes)

@@ -25,9 +25,10 @@ import (
 
 // server is Debian's git behind HTTPS, with the rules of a hosted one.
 type server struct {
-	initFlags, setup       string // setup runs before the last commit
-	path, user, wantedUser string
-	needsMultiAck          bool
+	initFlags, setup string // setup runs before the last commit
+	path, suffix     string // around the name of the repository
+	user, wantedUser string
+	needsMultiAck    bool
 }
 
 func (s server) start(t *testing.T) gitspec.Spec {
@@ -61,7 +62,7 @@ func (s server) start(t *testing.T) gitspec.Spec {
 	}))
 	t.Cleanup(web.Close)
 	return gitspec.Spec{
-		Stack: "shop", Secret: "s", URL: strings.Replace(web.URL, "//", "//"+s.user, 1) + s.path + "/shop",
+		Stack: "shop", Secret: "s", URL: strings.Replace(web.URL, "//", "//"+s.user, 1) + s.path + "/shop" + s.suffix,
 		CACert: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw})),
 	}
 }
@@ -83,7 +84,7 @@ func describeCheckout(t *testing.T, spec gitspec.Spec) string {
 		t.Fatal(commit, err)
 	}
 	content, _ := os.ReadFile(filepath.Join(dir, "compose.yaml"))
-	return fmt.Sprintf("%s %s", bytes.TrimSpace(content), omitted)
+	return fmt.Sprintf("%s %s", bytes.TrimSpace(content), omitted.tooLarge)
 }
 
 func TestServers(t *testing.T) {
@@ -93,6 +94,7 @@ func TestServers(t *testing.T) {
 		branch, tag, want string
 	}{
 		"plain":                    {want: "2 []"},
+		"final slash":              {server: server{suffix: "/"}, want: "2 []"},
 		"renamed repository":       {server: server{path: "/former"}, want: "2 []"},
 		"Azure DevOps":             {server: server{needsMultiAck: true, user: "acme@"}, want: "2 []"},
 		"Bitbucket's user":         {server: server{user: "x-token-auth@", wantedUser: "x-token-auth"}, want: "2 []"},

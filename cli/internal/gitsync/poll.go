@@ -45,7 +45,7 @@ type poll struct {
 	source     gitspec.Source
 	repository *repository
 
-	omitted         []string // from the checkout
+	omitted         omissions
 	warnings        []string
 	ignoresOverride bool
 	// compare refuses what the commit would take from the running stack. It may be nil.

@@ -41,9 +41,10 @@ func (p *poll) describe(err error) string {
 	if errdefs.IsPermissionDenied(err) {
 		return message + "; 'shoal git add' and 'shoal git update' take --grant"
 	}
-	if len(p.omitted) > 0 { // the loaders' errors have no type that tells whether one is the cause
+	isAboutContent := errors.As(err, new(contentError))
+	if len(p.omitted.tooLarge) > 0 && !isAboutContent { // the loaders' errors have no type that tells whether one is the cause
 		return fmt.Sprintf("%s\na source cannot read files above %d MiB or the largest parts of a commit above %d MiB, such as %s",
-			message, maxFileBytes>>20, gitspec.MaxCheckoutBytes>>20, p.omitted[0])
+			message, maxFileBytes>>20, gitspec.MaxCheckoutBytes>>20, p.omitted.tooLarge[0])
 	}
 	return message
 }

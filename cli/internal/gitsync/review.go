@@ -3,6 +3,7 @@ package gitsync
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -10,6 +11,7 @@ import (
 	"shoal/api/gitspec"
 	"shoal/api/stackspec"
 	"shoal/cli/compose"
+	"shoal/internal/pin"
 	"shoal/internal/shellword"
 )
 
@@ -34,6 +36,7 @@ func (r review) check() error {
 	for _, v := range r.project.Gaps.Variables {
 		errs = append(errs, r.checkVariable(v))
 	}
+	errs = append(errs, r.checkEnvFiles())
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
@@ -67,6 +70,30 @@ func (r review) ifIntended() string {
 		words = append(words, "--age-key KEY")
 	}
 	return fmt.Sprintf(`if that is intended, first run "%s %s" in a new clone`, strings.Join(words, " "), r.spec.Stack)
+}
+
+// predecessorOf is containerOf, but for a new service it returns that of one with the same image that the files no longer define.
+func (r review) predecessorOf(s stackspec.Service) *swarm.ContainerSpec {
+	own := r.containerOf(s.Name)
+	if own.Image != "" {
+		return own
+	}
+	for _, old := range r.undefined() {
+		if pin.SameRepository(old.Image, s.TaskTemplate.ContainerSpec.Image) {
+			return old
+		}
+	}
+	return own
+}
+
+// undefined returns the containers of the running services that the files do not define.
+func (r review) undefined() (containers []*swarm.ContainerSpec) {
+	for _, old := range r.running {
+		if !slices.ContainsFunc(r.project.Spec.Services, func(s stackspec.Service) bool { return s.Name == old.Spec.Name }) {
+			containers = append(containers, old.Spec.TaskTemplate.ContainerSpec)
+		}
+	}
+	return containers
 }
 
 // containerOf returns an empty spec for a service that does not exist.

@@ -22,10 +22,8 @@ func (r review) formerMounts(service string) (mounts []mount.Mount) {
 	if c := r.containerOf(service); c.Image != "" {
 		return c.Mounts
 	}
-	for _, old := range r.running {
-		if !slices.ContainsFunc(r.project.Spec.Services, func(s stackspec.Service) bool { return s.Name == old.Spec.Name }) {
-			mounts = append(mounts, old.Spec.TaskTemplate.ContainerSpec.Mounts...)
-		}
+	for _, old := range r.undefined() {
+		mounts = append(mounts, old.Mounts...)
 	}
 	return mounts
 }
@@ -59,6 +57,8 @@ func (r review) checkProvided(m gap.Mount) error {
 	switch {
 	case m.Created && m.Unshipped == nil, isInUse && !r.isStrict, !contains(r.dir, m.Source):
 		return nil
+	case errors.Is(m.Unshipped, fs.ErrPermission): // see treeWriter
+		return fmt.Errorf("%s%s has more than a source can read: put it in an image or a volume", m.Place, m.Source)
 	case m.Unshipped != nil:
 		return fmt.Errorf("%s%s cannot be shipped to the nodes, because %w: put it in an image or a volume", m.Place, m.Source, m.Unshipped)
 	case errors.Is(errStat, fs.ErrNotExist):

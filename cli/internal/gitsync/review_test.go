@@ -3,6 +3,7 @@ package gitsync
 import (
 	"context"
 	"encoding/json"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
@@ -46,7 +47,7 @@ type situation struct {
 	local files
 	// isLater means that the source has deployed before, and isOld that version 1.1.0 has added it.
 	isLater, isOld bool
-	chart          string
+	chart, caCert  string
 }
 
 func (s situation) write(t *testing.T, dir string) {
@@ -105,7 +106,7 @@ func planOf(r *http.Request, deployed stackspec.Spec) (plan stackspec.Plan) {
 func (s situation) read(t *testing.T) (outcome, digest string) {
 	t.Helper()
 	p := &poll{Task: Task{Stack: "shop", WorkDir: t.TempDir()}, api: s.cluster(t)}
-	p.source = gitspec.Source{Spec: gitspec.Spec{Stack: "shop", Chart: s.chart}, New: !s.isLater && !s.isOld, Strict: !s.isOld}
+	p.source = gitspec.Source{Spec: gitspec.Spec{Stack: "shop", Chart: s.chart, CACert: s.caCert}, New: !s.isLater && !s.isOld, Strict: !s.isOld}
 	if s.isLater {
 		p.source.Live.Hash = "earlier"
 	}
@@ -164,7 +165,25 @@ func TestNoVariableLosesItsValue(t *testing.T) {
 			{keys: "env_file: [{path: .env, required: false}]", local: env},
 			{local: files{"compose.override.yaml": "services: {db: {environment: [DB_PASSWORD=hunter2]}}"}},
 		},
+		`^\.env: the value of \w+ uses a variable that is not set`: {
+			{keys: required, committed: files{".env": "DB_PASSWORD=pa$hunter2"}},
+			{keys: required, committed: files{".env": "URL=db://app:${UNSET}@db\nDB_PASSWORD=${URL:-none}"}, isLater: true},
+			{keys: "environment: [DB_PASSWORD]", committed: files{".env": "DB_PASSWORD=pa$hunter2"}},
+		},
+		"^db.env: the value of URL uses a variable that is not set": {
+			{keys: "env_file: db.env", committed: files{"db.env": "URL=\"db://app:${DB_PASSWORD}@db\"\r\n"}},
+			{keys: "env_file: db.env", committed: files{"db.env": "URL=$BASE/app", ".env": "BASE=$UNSET"}},
+		},
+		"^service shop_db would lose the value of KEY": {
+			{keys: "environment: [KEY]", local: files{"compose.yaml": "services: {old: {image: box, environment: [KEY=hunter2]}}"}, isLater: true},
+			{keys: "env_file: [{path: db.env, required: false}]", local: files{"compose.yaml": "services: {old: {image: box:1, environment: [KEY=hunter2]}}"}},
+		},
 		"^accepted": {
+			{keys: "environment: [KEY]", local: files{"compose.yaml": "services: {old: {image: other, environment: [KEY=hunter2]}}"}, isLater: true},
+			{keys: required, committed: files{".env": "DB_PASSWORD='pa$hunter2'\nOF_THE_APPLICATION=$UNSET"}},
+			{keys: required, committed: files{".env": "DB_PASSWORD=pa$hunter2"}, isOld: true},
+			{keys: "env_file: db.env", committed: files{".env": "A=1", "db.env": "# $UNSET\nB=$A\nC=${B}${UNSET:-}${A:-$UNSET2}\nD=$$UNSET\nE=5$"}},
+			{keys: "env_file: [{path: db.env, format: raw}]", committed: files{"db.env": "A=pa$hunter2"}},
 			{keys: required, committed: env, local: files{}},
 			{keys: required, local: files{}, isOld: true},
 			{keys: optional, local: files{}},
@@ -222,14 +241,21 @@ func TestNothingIsDeployedInThePlaceOfAFile(t *testing.T) {
 	secret := func(content string, isOld bool) situation {
 		return situation{keys: "secrets: [pw]", rest: "secrets: {pw: {file: pw.age}}", committed: files{"pw.age": content}, isOld: isOld}
 	}
+	inMount := func(content string, isOld bool) situation {
+		return situation{keys: `volumes: ["./site:/site:ro"]`, committed: files{"site/docs/file": content}, isOld: isOld}
+	}
 	expect(t, map[string][]situation{
 		"as ciphertext.*--age-key": {
 			secret(ciphertext, false), secret("age-encryption.org/v1\n-> X25519", false), withChart("lib/read", ciphertext),
 			{keys: `volumes: ["./pw.age:/pw:ro"]`, committed: files{"pw.age": ciphertext}},
 		},
-		"git-crypt": {secret(gitCryptHeader, false), withChart("lib/read", gitCryptHeader)},
-		"Git LFS":   {secret(lfsPointer, false), withChart("lib/read", lfsPointer), withChart("lib/other", lfsPointer)},
-		"^accepted": {secret(ciphertext, true), withChart("lib/staging.yaml.age", ciphertext), withChart("app/logo.png", lfsPointer)},
+		"^site/.*as ciphertext.*move it out":    {inMount(ciphertext, false)},
+		"^site/docs/file has a file in Git LFS": {inMount(lfsPointer, false), inMount(strings.ReplaceAll(lfsPointer, "\n", "\r\n"), false)},
+		"SOPS, which":                           {secret("a: ENC[AES256_GCM,data:Tr7o+w==,iv:1=,tag:k=,type:str]", false)},
+		`^accepted \[\]`:                        {inMount(ciphertext, true), inMount("SOPS writes ENC[AES256_GCM,data:...].", false)},
+		"git-crypt":                             {secret(gitCryptHeader, false), withChart("lib/read", gitCryptHeader)},
+		"Git LFS":                               {secret(lfsPointer, false), withChart("lib/read", lfsPointer), withChart("lib/other", lfsPointer)},
+		"^accepted":                             {secret(ciphertext, true), withChart("lib/staging.yaml.age", ciphertext), withChart("app/logo.png", lfsPointer)},
 	})
 }
 
@@ -240,6 +266,18 @@ func TestTheDigestFollowsDependencies(t *testing.T) {
 	if first != again || first == changed {
 		t.Errorf("%s: the digests are %s, %s and %s", outcome, first, again, changed)
 	}
+}
+
+func TestDependenciesTrustTheAuthorityOfTheSource(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	web := httptest.NewTLSServer(http.NotFoundHandler())
+	defer web.Close()
+	s := situation{chart: "app", committed: files{
+		"app/Chart.yaml": `{apiVersion: v2, name: app, version: 1.0.0, dependencies: [{name: lib, version: 1.x, repository: "` + web.URL + `"}]}`,
+	}}
+	trusting := s
+	trusting.caCert = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}))
+	expect(t, map[string][]situation{"unknown authority.*--ca-file": {s}, "404|not found|no index": {trusting}})
 }
 
 func TestLostValues(t *testing.T) {

@@ -37,6 +37,16 @@ func (r review) checkVariable(v gap.Variable) error {
 	}
 }
 
+// checkEnvFiles names only the first variable, because the others often use that one.
+func (r review) checkEnvFiles() error {
+	if !r.isStrict || len(r.project.Gaps.Incomplete) == 0 {
+		return nil
+	}
+	first := r.project.Gaps.Incomplete[0]
+	return fmt.Errorf("%s: the value of %s uses a variable that is not set: define that earlier in this file, give it a default as in ${NAME:-}, "+
+		"or put the value in single quotes if its $ is text", first.File, first.Name)
+}
+
 // changedBy returns an object in which a variable seems to have had another value, or "".
 func (r review) changedBy(v gap.Variable) string {
 	for _, s := range r.project.Spec.Services {
@@ -79,7 +89,7 @@ func otherSettings(s stackspec.Service) string {
 }
 
 func (r review) changesContainer(v gap.Variable, s stackspec.Service) bool {
-	was := valueAt(r.containerOf(s.Name), v)
+	was := valueAt(r.predecessorOf(s), v)
 	is := valueAt(s.TaskTemplate.ContainerSpec, v)
 	isRestEdited := v.Text != "" && is != v.Text && strings.Contains(was, v.Text)
 	switch {
@@ -120,7 +130,7 @@ func (r review) checkEnvironment(s stackspec.Service) error {
 	env := s.TaskTemplate.ContainerSpec.Env
 	hadOtherFiles := r.isFirst && (r.ignoresOverride || slices.Contains(r.project.Gaps.ReadEnvFiles, s.Name))
 	var lost []string
-	for _, pair := range r.containerOf(s.Name).Env {
+	for _, pair := range r.predecessorOf(s).Env {
 		name, value, _ := strings.Cut(pair, "=")
 		isFromSecret := s.Run != nil && slices.ContainsFunc(s.Run.Env, func(v runspec.EnvVar) bool { return v.Name == name })
 		isFromFile := valueOf(env, name+"_FILE") != ""

@@ -66,7 +66,7 @@ func (p *poll) readStack(ctx context.Context, d *digester) error {
 	}
 	options := p.composeOptions()
 	if d.key != nil {
-		options.Decrypt = d.key.Decrypt
+		options.Decrypt = d.decrypt
 	}
 	project, err := compose.Load(ctx, options)
 	if err != nil && p.source.New {

@@ -22,23 +22,25 @@ type treeWriter struct {
 	root     *os.Root
 	sizes    map[plumbing.Hash]int64 // of trees
 	maxBytes int64
-	omitted  []string
+	omitted  omissions
 }
 
-// writeTree skips submodules.
-func writeTree(objects *memory.Storage, tree plumbing.Hash, dir string, maxBytes int64) (omitted []string, _ error) {
+// omissions are the paths of a commit that its checkout lacks.
+type omissions struct{ tooLarge, submodules []string }
+
+func writeTree(objects *memory.Storage, tree plumbing.Hash, dir string, maxBytes int64) (omissions, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, err
+		return omissions{}, err
 	}
 	root, err := os.OpenRoot(dir)
 	if err != nil {
-		return nil, err
+		return omissions{}, err
 	}
 	defer root.Close()
 	w := &treeWriter{objects: objects, root: root, sizes: map[plumbing.Hash]int64{}, maxBytes: maxBytes}
 	entries, fits := w.entries(tree, maxBytes)
 	if !fits {
-		return nil, errTooLarge
+		return omissions{}, errTooLarge
 	}
 	_, err = w.writeEntries(".", entries, maxBytes)
 	return w.omitted, err
@@ -86,11 +88,12 @@ func (w *treeWriter) writeEntries(dir string, entries []object.TreeEntry, room i
 func (w *treeWriter) write(name string, e object.TreeEntry, room int64) (used int64, _ error) {
 	switch blob := w.objects.Blobs[e.Hash]; {
 	case e.Mode == filemode.Submodule:
+		w.omitted.submodules = append(w.omitted.submodules, name)
 		return 0, nil
 	case e.Mode == filemode.Dir:
 		return w.writeDir(name, e.Hash, room)
 	case blob == nil || w.sizeOf(e) > room:
-		w.omitted = append(w.omitted, name)
+		w.omitted.tooLarge = append(w.omitted.tooLarge, name)
 		return pageBytes, w.root.WriteFile(name, nil, 0)
 	default:
 		return w.sizeOf(e), w.writeFile(name, e.Mode, blob)
@@ -100,7 +103,7 @@ func (w *treeWriter) write(name string, e object.TreeEntry, room int64) (used in
 func (w *treeWriter) writeDir(name string, tree plumbing.Hash, room int64) (used int64, _ error) {
 	entries, fits := w.entries(tree, room-pageBytes)
 	if !fits {
-		w.omitted = append(w.omitted, name)
+		w.omitted.tooLarge = append(w.omitted.tooLarge, name)
 		return pageBytes, w.root.Mkdir(name, 0)
 	}
 	if err := w.root.Mkdir(name, 0o755); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -58,6 +59,40 @@ func (f File) firstInvalidLine() int {
 		}
 	}
 	return start + 1
+}
+
+// Missing stands for the value of a variable that is not set. It is a noncharacter.
+const Missing = "\uFDD1"
+
+var referenceWithoutDefault = regexp.MustCompile(`(\$\{[a-zA-Z_]\w*)(\})|(\$[a-zA-Z_]\w*)`)
+
+// Incomplete returns the variables whose values use one that is not set and has no default, or for which lookup returns
+// Missing. It does not name those, because what looks like one may be a part of a password.
+func (f File) Incomplete(lookup Lookup) (names []string) {
+	if !strings.Contains(string(f), "$") {
+		return nil
+	}
+	const mark = "__without_default" // the parser knows which of the matches are quoted or escaped
+	marked := File(referenceWithoutDefault.ReplaceAllString(string(f), "${1}${3}"+mark+"${2}"))
+	found := map[string]string{}
+	_ = marked.Parse(found, func(reference string) (string, bool) { // the caller reports an error
+		name, lacksDefault := strings.CutSuffix(reference, mark)
+		value, isSet := lookup(name)
+		if !isSet {
+			value, isSet = found[name]
+		}
+		if strings.Contains(value, Missing) || (!isSet && lacksDefault) {
+			return Missing, true
+		}
+		return value[:min(len(value), 1)], isSet // values that repeat each other must not grow
+	})
+	for name, value := range found {
+		if strings.Contains(value, Missing) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // ParseLiteral is Parse without the expansion of variables. The parser has no option for
