@@ -259,8 +259,9 @@ func TestGitWaitsForAnImage(t *testing.T) {
 	repo.Push(t, "version 1", `printf '%s\n' services: '  web: {image: "`+s.Repo+`:1", deploy: {update_config: {monitor: 1s}}}' \
 		'  old: {image: "web:1", deploy: {replicas: 0}}' >compose.yaml`)
 	url, caFile := s.ServeTLS(t, repo.Handler(t, ""))
-	admin.Expect(t, fmt.Sprintf("shoal secret create registry %s/config.json && shoal git add --registry-secret registry --interval 5s --ca-file %s shop %s/shop.git",
-		s.Home, caFile, url), 0)
+	add := fmt.Sprintf("shoal git add --registry-secret registry --interval 5s --wait-timeout 1ms --ca-file %s shop %s/shop.git", caFile, url)
+	admin.Expect(t, "shoal secret create registry "+s.Home+"/config.json && "+add, 124, "whose source continues")
+	harness.AwaitOutput(t, admin.Host, "git ls --format {{.Status}}", "deployed")
 
 	commit := repo.Push(t, "version 2", `sed -i '/old:/d; s/web:1/web:2/' compose.yaml`)
 	admin.Expect(t, "shoal git sync shop", 1, "is deployed again when a registry has "+s.Repo+":2")

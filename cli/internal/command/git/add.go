@@ -3,6 +3,7 @@ package git
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"shoal/api/client"
@@ -45,7 +46,11 @@ func runAdd(ctx context.Context, s *command.Shell, api *client.Client, w progres
 	}
 	last, err := await(ctx, s, api, w, name, 0)
 	fmt.Fprint(s.Out, last.Plan)
-	if isAdded := err == nil || last.Deploy.Outcome != ""; isAdded && !request.DryRun {
+	stopped, hasStoppedWaiting := errors.AsType[*command.ExitError](err) // the commit may be accepted at any moment
+	if hasStoppedWaiting && request.DryRun {
+		stopped.Err = errors.New("the dry run was cancelled")
+	}
+	if isAdded := err == nil || hasStoppedWaiting || last.Deploy.Outcome != ""; isAdded && !request.DryRun {
 		return err
 	}
 	if errRemoval := api.RemoveGitSource(context.WithoutCancel(ctx), name); errRemoval != nil {

@@ -22,3 +22,16 @@ func TestSendsSecretElsewhere(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUpdateWaitsForTheNewTask(t *testing.T) {
+	source := gitspec.Source{Absence: &gitspec.Absence{Overdue: true}}
+	source.Failure.Error = "no contact"
+	source.SyncsRequested = 1
+	if outcomeOf(source, 1).Err == nil {
+		t.Error("a sync waits for a task that is overdue")
+	}
+	source.Generation = 1
+	if err := outcomeOf(source, 1).Err; err != nil {
+		t.Errorf("an update fails because of the task that it replaces: %v", err)
+	}
+}

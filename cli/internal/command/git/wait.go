@@ -43,7 +43,7 @@ func await(ctx context.Context, s *command.Shell, api *client.Client, w progress
 		}
 		return o, nil
 	}
-	left := progress.Abandoned(ctx, fmt.Errorf("stopped waiting for stack %s; see 'shoal git ls'", name))
+	left := progress.Abandoned(ctx, fmt.Errorf("stopped waiting for stack %s, whose source continues; see 'shoal git ls'", name))
 	err := progress.Watch(ctx, w.Timeout, progress.Display(s, w.Quiet), look, left)
 	if last.SyncsDone >= request && last.Failure.Error == "" {
 		s.Warn(format.GitSourceWarnings(last))
@@ -62,6 +62,8 @@ func diagnose(ctx context.Context, api *client.Client, source gitspec.Source) st
 
 func outcomeOf(source gitspec.Source, request uint64) (o progress.Outcome) {
 	isHandled := source.SyncsDone >= request
+	awaitsNewTask := source.SyncsDone < source.Generation
+	isAbsent := source.Absence != nil && source.Absence.Overdue && !awaitsNewTask
 	d := source.Deploy
 	status := "reading " + source.URL
 	switch failure := source.Failure; {
@@ -72,7 +74,7 @@ func outcomeOf(source gitspec.Source, request uint64) (o progress.Outcome) {
 		status = "dry run; nothing is deployed"
 	case isHandled && failure.Commit.Hash != "":
 		o.Err = fmt.Errorf("commit %s was not deployed: %s", failure.Commit.Short(), failure.Error)
-	case isHandled && failure.Error != "", source.Absence != nil && source.Absence.Overdue:
+	case isHandled && failure.Error != "", isAbsent:
 		o.Err = fmt.Errorf("%s", failure.Error)
 	case isHandled && d.Outcome == gitspec.Failed:
 		o.Err = fmt.Errorf("commit %s failed: %s; see 'shoal service failures --logs --stack %s'", d.Commit.Short(), d.Error, source.Stack)
