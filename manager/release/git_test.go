@@ -3,6 +3,7 @@ package release_test
 import (
 	"fmt"
 	"net/http"
+	"testing"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -44,4 +45,14 @@ func (c *cluster) push(d stackspec.Deploy) {
 	var plan stackspec.Plan
 	c.ok(c.request(http.MethodPost, shopStack, d, &plan))
 	c.apply(gitsource.PlanAcceptance(before, "shop", source.CredentialID, plan.Revision, d.Spec.Services))
+}
+
+func TestARenameInACommitSuggestsAnOptionOfTheSource(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.push(writer("shop_db"))
+		c.wait(time.Minute)
+		report := gitspec.Report{Pending: gitspec.Deploy{Commit: gitspec.Commit{Hash: fmt.Sprintf("%040d", 1)}}}
+		c.apply(gitsource.PlanReport(c.store.View(), "shop", c.store.View().GitSource("shop").CredentialID, report, time.Now()))
+		c.refused(shopStack, writer("shop_store"), `run "shoal git update --prune shop"`)
+	})
 }

@@ -133,14 +133,17 @@ func (p *StackPlan) removeServices() error {
 // foreign refuses to take over what has the name of an object of the stack, and
 // is not the stack's.
 func (p *StackPlan) foreign(labels map[string]string) error {
-	switch owner := labels[stackspec.Label]; owner {
-	case p.stack:
-		return nil
-	case "":
-		return apierr.Conflict("already exists outside any stack: mark it as external in the compose file, or rename it")
-	default:
-		return apierr.Conflict("already exists in stack %s: mark it as external in the compose file, or rename it", owner)
+	if owner := labels[stackspec.Label]; owner != p.stack {
+		return apierr.Conflict("already exists %s: mark it as external in the compose file, or rename it", describeOwner(owner))
 	}
+	return nil
+}
+
+func describeOwner(stack string) string {
+	if stack == "" {
+		return "outside any stack"
+	}
+	return "in stack " + stack
 }
 
 // next is what a service of the stack is to become.
@@ -241,8 +244,8 @@ func (p *StackPlan) compare(n *next) (err error) {
 	n.old = p.view().ServiceByName(n.wanted.Name)
 	spec := n.wanted.ServiceSpec
 	if n.old != nil {
-		if err := p.foreign(n.old.Spec.Labels); err != nil {
-			return err
+		if owner := n.old.Spec.Labels[stackspec.Label]; owner != p.stack { // a service cannot be external
+			return apierr.Conflict("already exists %s: rename it in the compose file, or remove the other one", describeOwner(owner))
 		}
 		if query.ModeName(spec.Mode) != query.ModeName(n.old.Spec.Mode) {
 			err := apierr.RPCPrecondition(`service mode cannot change from %s to %s: remove the service with "shoal service rm %s", or rename it`,

@@ -28,7 +28,7 @@ func (p *StackPlan) checkRename(n *next) error {
 		switch sameImage, sameCommand := p.compareProgram(old, n.wanted); {
 		case volume == "":
 		case sameImage && sameCommand:
-			return renameError(p.view(), volume, old.Spec.Name)
+			return renameError(p.view(), p.stack, volume, old.Spec.Name)
 		case (sameImage || sameCommand) && p.base.HasLevel(state.LevelVerdicts):
 			n.to.Supersedes = old.ID
 		}
@@ -36,10 +36,16 @@ func (p *StackPlan) checkRename(n *next) error {
 	return nil
 }
 
-func renameError(v *state.View, volume, oldName string) error {
+func renameError(v *state.View, stack, volume, oldName string) error {
 	advice := "deploy with --prune to replace that service"
 	access := query.Deref(v.VolumeClaim(volume)).Spec.Access
-	if access != volumespec.SingleWriter && access != volumespec.OneWriter { // with these, the second could not start
+	source := query.Deref(v.GitSource(stack))
+	switch isCommit := source.Status.Pending.Commit.Hash != ""; {
+	case isCommit && source.Confirmed && v.HasLevel(state.LevelGitUpdates):
+		advice = `run "shoal git update --prune ` + stack + `" to replace that service`
+	case isCommit:
+		advice = "add the source with --prune to replace that service"
+	case access != volumespec.SingleWriter && access != volumespec.OneWriter: // with these, the second could not start
 		advice += ", or with --allow-second-writer to run both"
 	}
 	return apierr.Conflict("has the image, command and volume %s of service %s, which the files no longer define, so both would write to it: %s",

@@ -5,6 +5,7 @@
 package oldclient
 
 import (
+	"fmt"
 	"net/http"
 	"reflect"
 	"slices"
@@ -86,8 +87,11 @@ func Check(v *state.View, r Request, changes []state.Change) error {
 		before, after := specsOf(v, c, changes)
 		if f := r.droppedField(before, after); f != nil {
 			_, path, _ := strings.Cut(f.Path, ".")
-			return apierr.Precondition("%s has the setting %s, which this client does not know and would remove: "+
-				"upgrade the client, or send the header '%s: %d' to confirm", describe(v, c), path, api.LevelHeader, f.level)
+			remedy := "upgrade the client"
+			if isCLI := strings.HasPrefix(r.Header.Get("User-Agent"), "shoal/"); !isCLI {
+				remedy += fmt.Sprintf(", or send the header '%s: %d' to confirm", api.LevelHeader, f.level)
+			}
+			return apierr.Precondition("%s has the setting %s, which this client does not know and would remove: %s", describe(v, c), path, remedy)
 		}
 	}
 	return nil
