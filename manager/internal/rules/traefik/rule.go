@@ -47,9 +47,7 @@ func (c *candidate) applyMatcher(m traefiklabel.Matcher) error {
 	case m.Name == "Host" && c.Host == "":
 		return c.applyHost(m.Args[0])
 	case m.Name == "HostRegexp":
-		if !strings.Contains(m.Args[0], "{") { // which may be the syntax of Traefik 2
-			c.hostPattern, _ = regexp.Compile("(?i)" + m.Args[0]) // nil covers all hosts
-		}
+		c.hostPattern = compileHostPattern(m.Args[0])
 		return errors.New("its host is a pattern")
 	case strings.HasPrefix(m.Name, "Path") && c.Path == "":
 		return c.applyPath(m.Name, m.Args[0])
@@ -63,6 +61,20 @@ func (c *candidate) applyMatcher(m traefiklabel.Matcher) error {
 		return fmt.Errorf("its matcher %.40s is not supported here", m.Name)
 	}
 	return nil
+}
+
+// hostTemplate matches a pattern in the syntax of Traefik 2, such as {name:[a-z]+}.example.com. Its group is the literal end.
+var hostTemplate = regexp.MustCompile(`^[\w.-]*\{[a-zA-Z_]\w*(?::.*)?\}([\w.-]*)$`)
+
+// compileHostPattern returns an expression for at least the hosts that a HostRegexp matches. nil stands for all.
+func compileHostPattern(text string) *regexp.Regexp {
+	if match := hostTemplate.FindStringSubmatch(text); match != nil {
+		text = regexp.QuoteMeta(match[1]) + "$"
+	} else if strings.Contains(text, "{") { // it may have either syntax
+		return nil
+	}
+	pattern, _ := regexp.Compile("(?i)" + text)
+	return pattern
 }
 
 func (c *candidate) applyHost(text string) error {
