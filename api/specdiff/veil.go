@@ -2,6 +2,7 @@ package specdiff
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"shoal/api/appspec"
@@ -68,7 +69,8 @@ func veilAssignments(text string) (shown string, secrets []string) {
 }
 
 func assignsSecret(name, value string) bool {
-	return redact.MayBeSecret(name) && !pathSetting.MatchString(name+"="+value)
+	isRouteOption := slices.Contains([]string{"forward_auth", "forward_auth_header", "forward_auth_signin"}, name) // only names and paths
+	return redact.MayBeSecret(name) && !isRouteOption && !pathSetting.MatchString(name+"="+value)
 }
 
 // isSecretFlag reports whether word is a flag whose value, the next argument, may be a secret.

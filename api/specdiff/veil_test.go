@@ -28,6 +28,7 @@ func TestVeilHidesOnlyTheSecretsOfALongerText(t *testing.T) {
 		{text: "DB_PASSWORD_FILE=/run/secrets/db"},
 		{text: "cat /run/secrets/db >/tmp/db; exec mariadbd --user=mysql"},
 		{text: `export PGPASSWORD="$(cat /run/secrets/db)"; mariadb --password=$DB_PASSWORD --host=db`},
+		{text: "host=wiki.test,port=80,forward_auth=sso_gate:80/check,forward_auth_signin=/login"},
 		{text: "URL=https://auth.example.com/?page=1"},
 		{"DB_PASSWORD=/one two", "DB_PASSWORD=(hidden)", []string{"/one two"}},
 		{"SET PASSWORD FOR app = 'one'", "SET PASSWORD FOR app =(hidden)", []string{"one"}},
