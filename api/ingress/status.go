@@ -27,6 +27,8 @@ type RouteStatus struct {
 	Rate        float64   // requests per second, on all routes of the service
 	Problems    []string  `json:",omitempty"`
 	Maintenance bool      `json:",omitempty"` // of its host
+	// Blocked is the one of Problems for which no request reaches a task, whatever the tasks do.
+	Blocked string `json:",omitempty"`
 }
 
 // Target returns where the route leads.

@@ -2523,6 +2523,8 @@ components:
           type: string
         BasicAuth:
           type: string
+        Blocked:
+          type: string
         Buffer:
           type: boolean
         Burst:

@@ -155,6 +155,28 @@ func TestADeployerCannotBecomeAnotherStacksGate(t *testing.T) {
 	}
 }
 
+func TestARollbackFindsItsFormerGate(t *testing.T) {
+	t.Parallel()
+	m := form(t, 1, 0).machines[0]
+	admin := m.admin(t)
+	owner := m.deployer(t, "sso", "--stack sso")
+	other := m.deployer(t, "shop", "--stack shop")
+	create := "service create -d --no-resolve-image --replicas 0 --name gate --label com.docker.stack.namespace=%s web:1"
+	owner.must(fmt.Sprintf(create, "sso"))
+	const versionOfGate = "service inspect -f {{.Version.Index}} gate"
+	unused := admin.must(versionOfGate)
+	admin.must("service create -d --no-resolve-image --replicas 0 --name wiki --route wiki.test:80,tls=off,forward_auth=gate:80/check web:1")
+	harness.WaitFor(t, "the gate to get its port, and with that its reservation", func() (string, bool) {
+		version := admin.must(versionOfGate)
+		return version, version != unused
+	})
+	admin.must("service update -d --env-add A=1 --route-rm wiki.test wiki")
+	owner.must("service rm gate")
+	other.refused(fmt.Sprintf(create, "shop"), "the name is reserved")
+	admin.must("service rollback -d wiki", "service gate of forward_auth does not exist")
+	owner.must(fmt.Sprintf(create, "sso"))
+}
+
 func TestAnOlderClientDropsNoSetting(t *testing.T) {
 	t.Parallel()
 	m := form(t, 1, 0).machines[0]
@@ -185,4 +207,6 @@ func TestAWildcardRouterAboveAnotherStack(t *testing.T) {
 	m.deployer(t, "shop", "--stack shop --grant host:*.a.test").refused(wildcard, "could restrict the routers of another stack")
 	admin.must(wildcard)
 	admin.must("route ls", "blog.a.test/admin responds with 403")
+	admin.must(admin.deployLine("shop", withRule(`Host("*.a.test") && PathPrefix("/")`)))
+	admin.must(admin.deployLine("news", withRule(`Host("news.a.test")`)), "news_web is routed at http://news.a.test, but news.a.test responds with 403")
 }

@@ -103,6 +103,9 @@ func RollbackWarnings(before, v *state.View, s *state.Service) (warnings []strin
 	for _, reason := range inactiveRoutes(v, s, wanted) {
 		warnings = append(warnings, "service "+s.Spec.Name+": "+reason)
 	}
+	if err := CheckAuthServices(v, s, s.ActiveRoutes); err != nil {
+		warnings = append(warnings, fmt.Sprintf("service %s responds with 503: %v", s.Spec.Name, err))
+	}
 	for _, loss := range lostProtections(before, v, s) {
 		warnings = append(warnings, loss.Message)
 	}

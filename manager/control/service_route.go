@@ -61,6 +61,15 @@ func SkippedRoutes(v *state.View, s *state.Service) []string {
 	return slices.Concat(skipped, inactiveRoutes(v, s, wanted), wildcardWarnings(v, s, s.ActiveRoutes))
 }
 
+func wildcardWarnings(v *state.View, s *state.Service, routes []ingress.Route) (warnings []string) {
+	for _, r := range routes {
+		if text, _ := query.WildcardRefusal(v, s, r); text != "" {
+			warnings = append(warnings, text)
+		}
+	}
+	return warnings
+}
+
 func inactiveRoutes(v *state.View, s *state.Service, wanted []ingress.Route) []string {
 	possible, reasons, _ := selectRoutes(v, s, wanted, withoutRoutes(wanted, s.ActiveRoutes)) // an error is about an active route
 	for _, r := range withoutRoutes(possible, s.ActiveRoutes) {

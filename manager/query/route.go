@@ -130,7 +130,7 @@ func Routes(v *state.View, reports []ingress.Report, now time.Time) []ingress.Ro
 			if ready == 0 && r.Port != 0 && !wakes {
 				status.Problems = append(status.Problems, fmt.Sprintf(`no task is ready: see "shoal why %s"`, s.Spec.Name))
 			}
-			addAccess(v.Whole(), &status)
+			addAccess(v.Whole(), s, &status)
 			addTraffic(&status, reports, brokenPath)
 			addCertificate(v.Whole(), &status, now)
 			list = append(list, status)
@@ -161,10 +161,15 @@ func brokenPaths(v *state.View) map[string]string {
 }
 
 // addAccess adds what keeps clients from a route whose tasks are ready.
-func addAccess(v *state.View, r *ingress.RouteStatus) {
+func addAccess(v *state.View, s *state.Service, r *ingress.RouteStatus) {
 	r.Maintenance = v.InMaintenance(r.Host)
 	if err := CheckAuthService(v, nil, r.ForwardAuth); err != nil {
-		r.Problems = append(r.Problems, err.Error())
+		r.Blocked = err.Error()
+	} else if text, isComplete := WildcardRefusal(v, s, r.Route); isComplete {
+		r.Blocked = text
+	}
+	if r.Blocked != "" {
+		r.Problems = append(r.Problems, r.Blocked)
 	} else if name := r.ForwardAuth.Service; name != "" && !AuthResponds(v, r.ForwardAuth) {
 		r.Problems = append(r.Problems, fmt.Sprintf(`service %s of forward_auth has no ready task: see "shoal why %[1]s"`, name))
 	}

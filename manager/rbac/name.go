@@ -28,11 +28,16 @@ func (a *admission) referable(kind state.Kind, object swarm.Annotations) {
 		return r.Key() == wanted.Key() && (r.Service == nil || !a.rights.CanDeploy(r.Service.Spec.Labels[stackspec.Label]))
 	}
 	owner := stackOfName(a.after, object.Name) // if the object has never existed
+	wasReferredTo := false
 	if reservation := a.before.Reservation(wanted.Key()); reservation != nil {
 		owner = reservation.Stack
+		wasReferredTo = slices.ContainsFunc(reservation.Referrers, func(r state.Referrer) bool { return !a.rights.CanDeploy(r.Stack) })
 	}
-	if object.Labels[stackspec.Label] != owner && slices.ContainsFunc(a.references(), isForeign) {
-		a.refuse("the name is reserved, because a setting of the cluster or of another stack refers to it")
+	if object.Labels[stackspec.Label] == owner {
+		return
+	}
+	if wasReferredTo || slices.ContainsFunc(a.references(), isForeign) {
+		a.refuse("the name is reserved, because a setting of the cluster or of another stack refers to it, or would after a rollback")
 	}
 }
 

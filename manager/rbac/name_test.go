@@ -122,6 +122,12 @@ func TestAReferencedNameStaysWithItsOwner(t *testing.T) {
 		check("with an object", "auth")
 		store.Apply(state.Delete(c.kind, "x"))
 		check("after its removal", "auth")
+		if user, canRollBack := c.user.(*state.Service); canRollBack {
+			store.Put(&state.Service{Service: user.Service})
+			check("after the setting has changed", "auth")
+			store.Apply(state.Delete(state.KindService, user.ID))
+			check("without its user", "shop sso auth")
+		}
 	}
 }
 

@@ -17,6 +17,14 @@ type Reservation struct {
 	Name string // KIND/NAME
 	swarm.Meta
 	Stack string `json:",omitempty"`
+	// Referrers have or had a setting with the name, which a rollback can restore.
+	Referrers []Referrer `json:",omitempty"`
+}
+
+// Referrer is a stack, or a service outside stacks.
+type Referrer struct {
+	Stack     string `json:",omitempty"`
+	ServiceID string `json:",omitempty"`
 }
 
 // Kind implements Object.

@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -43,7 +44,7 @@ func printRoutes(ctx context.Context, s *command.Shell, api *client.Client, serv
 }
 
 func routeLine(r ingress.RouteStatus, failure string) string {
-	if failure == "" {
+	if failure = cmp.Or(r.Blocked, failure); failure == "" {
 		return fmt.Sprintf("%s is reachable at %s\n", r.Service, r.URL)
 	}
 	return fmt.Sprintf("%s is routed at %s, but %s\n", r.Service, r.URL, failure)

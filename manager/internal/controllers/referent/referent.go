@@ -2,9 +2,12 @@
 package referent
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/api/stackspec"
@@ -39,6 +42,8 @@ func affectsReferences(e state.Event) bool {
 	case *state.Service:
 		old, _ := e.Old.(*state.Service)
 		return old == nil || e.New == nil || differs(old, o)
+	case *state.Stack:
+		return e.New == nil
 	case *state.Cluster, *state.Secret, *state.Config, *state.VolumeClass, *state.Disk, *state.BackupRepository, *state.GitSource:
 		return true
 	}
@@ -60,26 +65,63 @@ func Plan(v *state.View) []state.Change {
 	return append(planReservations(v), planAuthPorts(v)...)
 }
 
-// planReservations records the owner of each object that is referred to from outside its stack, for as long as that lasts.
 func planReservations(v *state.View) (changes []state.Change) {
-	isNeeded := map[string]bool{}
-	for _, r := range reference.All(v) {
-		stack, exists := r.Owner(v)
-		isInternal := exists && r.IsWithin(stack)
-		if isInternal || isNeeded[r.Key()] {
-			continue
-		}
-		isNeeded[r.Key()] = true
-		if stored := v.Reservation(r.Key()); exists && (stored == nil || stored.Stack != stack) {
-			changes = append(changes, state.Put(&state.Reservation{Name: r.Key(), Stack: stack}))
+	wanted := wantedReservations(v)
+	for stored := range v.Reservations() {
+		if wanted[stored.Name] == nil {
+			changes = append(changes, state.Delete(state.KindReservation, stored.Name))
 		}
 	}
-	for stored := range v.Reservations() {
-		if !isNeeded[stored.Key()] {
-			changes = append(changes, state.Delete(state.KindReservation, stored.Key()))
+	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+		next := wanted[name]
+		if stored := v.Reservation(name); stored == nil || stored.Stack != next.Stack || !slices.Equal(stored.Referrers, next.Referrers) {
+			changes = append(changes, state.Put(next))
 		}
 	}
 	return changes
+}
+
+// wantedReservations has the owner of each object that is referred to, or can be again after a rollback.
+func wantedReservations(v *state.View) map[string]*state.Reservation {
+	wanted := map[string]*state.Reservation{}
+	keep := func(stored *state.Reservation) *state.Reservation {
+		next := *stored
+		next.Referrers = slices.DeleteFunc(slices.Clone(stored.Referrers), func(r state.Referrer) bool {
+			return v.Service(r.ServiceID) == nil && (r.Stack == "" || !v.HasStack(r.Stack))
+		})
+		return &next
+	}
+	for stored := range v.Reservations() {
+		if next := keep(stored); len(next.Referrers) > 0 {
+			wanted[stored.Name] = next
+		}
+	}
+	for _, r := range reference.All(v) {
+		stack, exists := r.Owner(v)
+		stored := v.Reservation(r.Key())
+		isKeptByPrefix := stack != "" && r.IsWithin(stack) && strings.HasPrefix(r.Name, stack+"_")
+		if isKeptByPrefix || (!exists && stored == nil) {
+			continue
+		}
+		if wanted[r.Key()] == nil {
+			wanted[r.Key()] = keep(cmp.Or(stored, &state.Reservation{Name: r.Key()}))
+		}
+		next := wanted[r.Key()]
+		if exists {
+			next.Stack = stack
+		}
+		if r.Service != nil && !slices.Contains(next.Referrers, referrerOf(r.Service)) {
+			next.Referrers = append(next.Referrers, referrerOf(r.Service))
+		}
+	}
+	return wanted
+}
+
+func referrerOf(s *state.Service) state.Referrer {
+	if stack := s.Spec.Labels[stackspec.Label]; stack != "" {
+		return state.Referrer{Stack: stack}
+	}
+	return state.Referrer{ServiceID: s.ID}
 }
 
 // planAuthPorts reads only active routes, whose gates admission has checked.
