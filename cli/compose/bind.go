@@ -37,9 +37,7 @@ func (c *converter) binds(p path, s types.ServiceConfig, out *stackspec.Service)
 		b := runspec.Bind{Target: posix.Clean(v.Target)}
 		name, unshipped := c.ship(v)
 		created := c.created(p, v, out.Mode.Replicated == nil)
-		if name == "" {
-			c.recordUnshipped(p, v, created, unshipped)
-		}
+		c.recordMount(p, v, name != "", created, unshipped)
 		switch {
 		case name != "":
 			b.Archive = fmt.Sprintf("shoal-bind-%.4x", sha256.Sum256([]byte(b.Target)))

@@ -69,15 +69,20 @@ func (r *reader) recordVariable(n *yaml.Node, p path, name string, isOptional bo
 	r.report.gaps.Variables = append(r.report.gaps.Variables, v)
 }
 
-// recordUnshipped records a bind mount of a service unless its path is written in full.
-func (c *converter) recordUnshipped(p path, v types.ServiceVolumeConfig, isCreated bool, unshipped error) {
+// recordMount records a bind mount of a service unless its path is written in full.
+func (c *converter) recordMount(p path, v types.ServiceVolumeConfig, isShipped, isCreated bool, unshipped error) {
 	if !c.origin.relative[v.Source] && c.origin.writes(v.Source) {
 		return
 	}
-	c.report.gaps.Mounts = append(c.report.gaps.Mounts, gap.Mount{
+	m := gap.Mount{
 		Place: finding{place: c.origin.findText(p, v.Target), path: p}.String(), Service: c.scope(c.mainOf(p.parts()[1]), ""),
 		Source: v.Source, Target: v.Target, ReadOnly: v.ReadOnly, Created: isCreated || c.createsExplicitly(p, v), Unshipped: unshipped,
-	})
+	}
+	if isShipped {
+		c.report.gaps.Shipped = append(c.report.gaps.Shipped, m)
+	} else {
+		c.report.gaps.Mounts = append(c.report.gaps.Mounts, m)
+	}
 }
 
 // incomplete adds the variables for interpolation that the enabled services use to those of their env files.
@@ -106,7 +111,7 @@ func (c *converter) incomplete() []gap.Incomplete {
 
 // gaps gives services their names in the cluster.
 func (c *converter) gaps() gap.List {
-	list := gap.List{Mounts: c.report.gaps.Mounts, Incomplete: c.incomplete()}
+	list := gap.List{Mounts: c.report.gaps.Mounts, Shipped: c.report.gaps.Shipped, Incomplete: c.incomplete()}
 	for _, v := range c.report.gaps.Variables {
 		if _, isDisabled := c.p.DisabledServices[v.Service]; isDisabled {
 			v.Optional = true // another may extend it

@@ -92,12 +92,12 @@ func (c *converter) parseVariables(name string, content []byte, format string, v
 	if c.read += len(content); c.read > maxRead {
 		return nil, errors.New("environment files exceed 64 MiB in total: use fewer or smaller files")
 	}
-	lookup = c.expanded.counting(lookup)
+	counted := c.expanded.counting(lookup)
 	switch f, err := envfile.Decode(content); {
 	case err != nil:
 		return nil, err
 	case format == "raw":
-		return nil, f.ParseRaw(vars, lookup)
+		return nil, f.ParseRaw(vars, counted)
 	case format != "":
 		return nil, fmt.Errorf("unknown format %q: use raw or omit it", format)
 	case c.in.rendered != nil:
@@ -106,7 +106,7 @@ func (c *converter) parseVariables(name string, content []byte, format string, v
 		for _, variable := range f.Incomplete(c.in.withGaps(lookup)) {
 			c.report.gaps.Incomplete = append(c.report.gaps.Incomplete, gap.Incomplete{File: name, Name: variable})
 		}
-		err = f.Parse(vars, lookup)
+		err = f.Parse(vars, counted)
 		return f.Differences(vars), err
 	}
 }

@@ -240,7 +240,7 @@ func chartOverHTTPS(t *testing.T, s *harness.Site) {
 	repo.Push(t, "large file", `printf 'version https://git-lfs.github.com/spec/v1\noid sha256:00\n' >model
 		echo 'services: {web: {image: "web:1", volumes: ["./model:/model:ro"]}}' >compose.yaml`)
 	admin.Expect(t, fmt.Sprintf("shoal git rm hello && shoal git add --secret git-token --ca-file %s hello %s/shop.git", caFile, url), 1, "Git LFS")
-	repo.Push(t, "submodule", `rm model; printf '[submodule "model"]\npath = model\nurl = ../model.git\n' >.gitmodules`)
+	repo.Push(t, "submodule", `git rm -q model; mkdir model; git update-index --add --cacheinfo 160000,$(git rev-parse HEAD),model`)
 	admin.Expect(t, fmt.Sprintf("shoal git add --secret git-token --ca-file %s hello %s/shop.git", caFile, url), 1, "compose.yaml:1", "submodule model")
 }
 

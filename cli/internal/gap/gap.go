@@ -6,6 +6,8 @@ package gap
 type List struct {
 	Variables []Variable
 	Mounts    []Mount
+	// Shipped has the bind mounts whose files are sent with the stack.
+	Shipped []Mount
 	// Incomplete has those variables of env files that the stack uses.
 	Incomplete []Incomplete
 	// ReadEnvFiles has the services with an env_file, and Disabled those that no profile enables.
@@ -32,7 +34,7 @@ type Variable struct {
 // Incomplete is a variable in an env file whose value uses one that is not set and has no default.
 type Incomplete struct{ File, Name string }
 
-// Mount is a bind mount that is not shipped, and whose path depends on where the files are read.
+// Mount is a bind mount whose path depends on where the files are read.
 type Mount struct {
 	Place          string
 	Service        string

@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"shoal/api/gitspec"
@@ -91,8 +92,8 @@ func (d *digester) addProject(project *compose.Project) error {
 			return errors.New(project.Locate(fmt.Sprintf("service %s_%s: it has build without image: build and push the image in CI, and name it in image", project.Name, b.Service)))
 		}
 	}
-	if err := checkSubmodules(d.dir, d.submodules, project.Spec.Services); err != nil {
-		return errors.New(project.Locate(err.Error()))
+	if err := checkSubmodules(d.dir, d.submodules, slices.Concat(project.Gaps.Shipped, project.Gaps.Mounts)); err != nil {
+		return err
 	}
 	return d.addSpec(project)
 }
@@ -118,7 +119,7 @@ func (d *digester) checkShipped(source string) error {
 
 func (d *digester) addSpec(project *compose.Project) error {
 	var errs []error
-	for _, m := range project.ShippedMounts() {
+	for _, m := range project.Gaps.Shipped {
 		errs = append(errs, d.checkShipped(m.Source))
 	}
 	for _, secret := range project.Spec.Secrets {

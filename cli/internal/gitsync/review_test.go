@@ -244,15 +244,20 @@ func TestNothingIsDeployedInThePlaceOfAFile(t *testing.T) {
 	inMount := func(content string, isOld bool) situation {
 		return situation{keys: `volumes: ["./site:/site:ro"]`, committed: files{"site/docs/file": content}, isOld: isOld}
 	}
+	alwaysShipped := func(content string) situation {
+		s := inMount(content, false)
+		s.rest = "x-shipped-files: always"
+		return s
+	}
 	expect(t, map[string][]situation{
 		"as ciphertext.*--age-key": {
 			secret(ciphertext, false), secret("age-encryption.org/v1\n-> X25519", false), withChart("lib/read", ciphertext),
 			{keys: `volumes: ["./pw.age:/pw:ro"]`, committed: files{"pw.age": ciphertext}},
 		},
-		"^site/.*as ciphertext.*move it out":    {inMount(ciphertext, false)},
+		"^site/.*as ciphertext.*move it out":    {inMount(ciphertext, false), alwaysShipped(ciphertext)},
 		"^site/docs/file has a file in Git LFS": {inMount(lfsPointer, false), inMount(strings.ReplaceAll(lfsPointer, "\n", "\r\n"), false)},
 		"SOPS, which":                           {secret("a: ENC[AES256_GCM,data:Tr7o+w==,iv:1=,tag:k=,type:str]", false)},
-		`^accepted \[\]`:                        {inMount(ciphertext, true), inMount("SOPS writes ENC[AES256_GCM,data:...].", false)},
+		`^accepted \[\]`:                        {inMount(ciphertext, true), alwaysShipped("text"), inMount("SOPS writes ENC[AES256_GCM,data:...].", false)},
 		"git-crypt":                             {secret(gitCryptHeader, false), withChart("lib/read", gitCryptHeader)},
 		"Git LFS":                               {secret(lfsPointer, false), withChart("lib/read", lfsPointer), withChart("lib/other", lfsPointer)},
 		"^accepted":                             {secret(ciphertext, true), withChart("lib/staging.yaml.age", ciphertext), withChart("app/logo.png", lfsPointer)},

@@ -1,26 +1,20 @@
 package gitsync
 
 import (
-	"fmt"
 	"path/filepath"
 
-	"github.com/docker/docker/api/types/mount"
-
-	"shoal/api/stackspec"
+	"shoal/cli/internal/gap"
 )
 
 // checkSubmodules refuses the mounts that would lack files, because the checkout in dir has none of its submodules.
-func checkSubmodules(dir string, submodules []string, services []stackspec.Service) error {
+func checkSubmodules(dir string, submodules []string, mounts []gap.Mount) error {
 	for _, name := range submodules {
 		path := filepath.Join(dir, name)
-		for _, service := range services {
-			for _, m := range service.TaskTemplate.ContainerSpec.Mounts {
-				isOfCheckout := m.Type == mount.TypeBind && contains(dir, m.Source)
-				overlaps := contains(path, m.Source) || contains(m.Source, path)
-				if isOfCheckout && overlaps {
-					return fmt.Errorf("service %s: the mount at %s needs the submodule %s, which a source does not fetch: commit its files, or put them in an image",
-						service.Name, m.Target, name)
-				}
+		for _, m := range mounts {
+			overlaps := contains(path, m.Source) || contains(m.Source, path)
+			if contains(dir, m.Source) && overlaps {
+				return contentErrorf("%sthe mount at %s needs the submodule %s, which a source does not fetch: commit its files, or put them in an image",
+					m.Place, m.Target, name)
 			}
 		}
 	}
