@@ -62,6 +62,7 @@ func TestMetricsAreCollected(t *testing.T) {
 		reg := prometheus.NewRegistry()
 		c := newCluster(t, 1, func(cfg *Config) { cfg.Registerer = reg })
 		must(t, c.leader().Update(t.Context(), count))
+		synctest.Wait() // Raft records the applied index after it has handed the entry to the state
 		got := map[string]float64{}
 		families, err := reg.Gather()
 		must(t, err)
