@@ -56,6 +56,29 @@ func TestAppFailedUpgradeExplainsWhatRemains(t *testing.T) {
 	}
 }
 
+func TestAppPrintsTheLogsOfSuccessfulHooks(t *testing.T) {
+	const want = "Logs of pre-upgrade hook shop_migrate (succeeded):\n  migrated with (hidden)\n"
+	for _, tc := range []struct{ line, path, failure string }{
+		{line: "upgrade shop " + helloChart},
+		{line: "upgrade shop " + helloChart, failure: "a later step failed"},
+		{line: "rollback shop -o json", path: "/rollback"},
+	} {
+		op := finished("new", appspec.OpUpgrade, 3,
+			appspec.Step{Type: appspec.StepHook, State: appspec.StepSucceeded, Hook: "shop_migrate", Event: appspec.PreUpgrade, Logs: "migrated with " + appspec.Hidden},
+			appspec.Step{Type: appspec.StepHook, State: appspec.StepSucceeded, Hook: "shop_silent", Event: appspec.PreUpgrade})
+		op.Error = tc.failure
+		f := newReleaseCluster(t, releaseAt(op, appspec.Superseded, appspec.Superseded, appspec.Deployed))
+		f.startsOperation(tc.path, appspec.OpUpgrade, 3)
+		stdout, stderr, code := f.run(t, strings.Fields("app "+tc.line)...)
+		if (code == 0) != (tc.failure == "") {
+			t.Errorf("%+v: exit %d:\n%s", tc, code, stderr)
+		}
+		if !strings.Contains(stderr, want) || strings.Count(strings.ToLower(stdout+stderr), "logs of") != 1 {
+			t.Errorf("%+v: want only %q on standard error, got:\n%s%s", tc, want, stdout, stderr)
+		}
+	}
+}
+
 func TestAppPreviewsOnlyRequestPlans(t *testing.T) {
 	for line, code := range map[string]int{"upgrade --dry-run": 0, "diff --exit-code": 2} {
 		f := newReleaseCluster(t)

@@ -61,12 +61,22 @@ func (h *Hook) KeepsRun(failed bool) bool {
 	if failed {
 		deletes = "hook-failed"
 	}
-	for policy := range strings.SplitSeq(h.Service.Labels["helm.sh/hook-delete-policy"], ",") {
-		if strings.EqualFold(strings.TrimSpace(policy), deletes) {
-			return false
+	return h.Service.Labels["helm.sh/hook"] != "" && !h.hasPolicy("helm.sh/hook-delete-policy", deletes)
+}
+
+// OutputLogPolicyLabel lists the results of a hook after which its logs are printed.
+const OutputLogPolicyLabel = "helm.sh/hook-output-log-policy"
+
+// PrintsLogs reports whether the logs of a successful run are printed. Those of a failed run always are.
+func (h *Hook) PrintsLogs() bool { return h.hasPolicy(OutputLogPolicyLabel, "hook-succeeded") }
+
+func (h *Hook) hasPolicy(label, want string) bool {
+	for policy := range strings.SplitSeq(h.Service.Labels[label], ",") {
+		if strings.EqualFold(strings.TrimSpace(policy), want) {
+			return true
 		}
 	}
-	return h.Service.Labels["helm.sh/hook"] != ""
+	return false
 }
 
 // Event is a point at which hooks run.

@@ -175,7 +175,7 @@ type Step struct {
 	StartedAt  time.Time `json:",omitzero"`
 	FinishedAt time.Time `json:",omitzero"`
 	Error      string    `json:",omitempty"`
-	// Logs are the last lines of a test, a failed or kept hook or a failed service, without sensitive values.
+	// Logs are the last lines of a test, a failed, kept or printed hook or a failed service, without sensitive values.
 	Logs string `json:",omitempty"`
 	// NoWait ends a deploy as soon as the services exist.
 	NoWait bool `json:",omitempty" level:"3"`

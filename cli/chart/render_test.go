@@ -111,6 +111,30 @@ func TestBadTemplates(t *testing.T) {
 	}
 }
 
+func TestHookOutputLogPolicy(t *testing.T) {
+	const policy = "helm.sh/hook-output-log-policy: hook-succeeded"
+	compose := func(keys string) string {
+		return "services: {web: {image: web}, a: {image: a, x-hook: pre-install, " + keys + "}}"
+	}
+	manifest := func(annotation string) string {
+		return authSecret("", "key: a") + authPod + "---\napiVersion: v1\nkind: Pod\n" +
+			"metadata: {name: a, annotations: {helm.sh/hook: pre-install, " + annotation + "}}\n" +
+			"spec: {restartPolicy: Never, containers: [{name: a, image: a}]}"
+	}
+	for text, want := range map[string]bool{
+		compose("labels: {" + policy + "}"):                                true,
+		compose("annotations: {" + policy + "}"):                           true,
+		compose("deploy: {labels: {" + policy + "}}"):                      true,
+		compose("labels: [helm.sh/hook-output-log-policy=hook-succeeded]"): true,
+		compose("labels: {helm.sh/hook-output-log-policy: hook-failed}"):   false,
+		compose(""):      false,
+		manifest(policy): true,
+		manifest(""):     false,
+	} {
+		equal(t, text, render(t, files{"templates/a.yaml": text}, set()).Hooks[0].PrintsLogs(), want)
+	}
+}
+
 func TestHooks(t *testing.T) {
 	c := render(t, files{"templates/a.yaml": `
 services:

@@ -5,6 +5,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"shoal/api/appspec"
 	"shoal/internal/labelcheck"
 	"shoal/internal/spelling"
 )
@@ -67,7 +68,7 @@ func (c *converter) checkLabels(format labelcheck.Format, p path, place labelche
 		return
 	}
 	for key := range labels {
-		if meant := spelling.Closest(key, []string{"helm.sh/hook", "helm.sh/hook-weight"}); meant != nil && meant[0] != key {
+		if meant := spelling.Closest(key, []string{"helm.sh/hook", "helm.sh/hook-weight", appspec.OutputLogPolicyLabel}); meant != nil && meant[0] != key {
 			c.note(p.next(key), "ignored; did you mean %q?", meant[0])
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"shoal/api/appspec"
 	"shoal/internal/labelcheck"
 	"shoal/internal/spelling"
 )
@@ -24,7 +25,8 @@ const (
 func annotationHolders() map[string]string {
 	holders := map[string]string{
 		hookAnnotation: anyObject, weightAnnotation: anyObject, deletePolicyAnnotation: anyObject, resourcePolicyAnnotation: anyObject,
-		defaultContainerAnnotation: podTemplate, tolerateUnreadyAnnotation: "Service", defaultClassAnnotation: "StorageClass",
+		appspec.OutputLogPolicyLabel: anyObject, defaultContainerAnnotation: podTemplate,
+		tolerateUnreadyAnnotation: "Service", defaultClassAnnotation: "StorageClass",
 	}
 	for name := range strings.FieldsSeq(`rewrite-target use-regex ssl-redirect force-ssl-redirect auth-realm auth-secret auth-type
 		whitelist-source-range allowlist-source-range backend-protocol affinity proxy-body-size proxy-read-timeout`) {

@@ -49,7 +49,7 @@ func (p *Planner) followHook(s *appspec.Step) {
 			p.ruleOutRetry(s)
 		}
 		s.State = appspec.StepStopping
-		if job != nil && (err != nil || s.Event == appspec.OnTest || p.keepsRun(s)) {
+		if job != nil && (p.showsLogs(s) || p.keepsRun(s)) {
 			s.State = appspec.StepCollecting
 		}
 	case job != nil:
@@ -58,6 +58,11 @@ func (p *Planner) followHook(s *appspec.Step) {
 		p.recordRun(s)
 		p.close(s)
 	}
+}
+
+// showsLogs reports whether a hook's logs stay in its step, from which clients print them.
+func (p *Planner) showsLogs(s *appspec.Step) bool {
+	return s.Error != "" || s.Event == appspec.OnTest || hookNamed(p.content(s.Revision), s.Hook).PrintsLogs()
 }
 
 func (p *Planner) keepsRun(s *appspec.Step) bool {
@@ -76,7 +81,7 @@ func (p *Planner) recordRun(s *appspec.Step) {
 		}
 		runs = append(runs, run)
 	}
-	if s.Error == "" && s.Event != appspec.OnTest {
+	if !p.showsLogs(s) {
 		s.Logs = "" // clients poll the operation
 	}
 	p.release.HookRuns = runs[max(0, len(runs)-appspec.MaxHookRuns):]

@@ -2,6 +2,7 @@ package release_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,6 +46,32 @@ func TestHookDeletePolicies(t *testing.T) {
 			c.equal("services", c.services(), "db=db:1 web=web:2")
 			c.succeeds("/uninstall", appspec.Uninstall{})
 			c.equal("stacks", fmt.Sprint(c.store.View().StackNames()), "[]")
+		})
+	}
+}
+
+func TestHookOutputLogPolicies(t *testing.T) {
+	const logs = "DSN=db://shop:(hidden)@db\n"
+	for name, tc := range map[string]struct {
+		labels        map[string]string
+		printed, kept string
+	}{
+		"succeeded":  {labels: map[string]string{appspec.OutputLogPolicyLabel: "hook-succeeded"}, printed: logs},
+		"both":       {labels: map[string]string{appspec.OutputLogPolicyLabel: "hook-failed, Hook-Succeeded"}, printed: logs},
+		"failed":     {labels: map[string]string{appspec.OutputLogPolicyLabel: "hook-failed"}},
+		"a kept run": {labels: map[string]string{"helm.sh/hook": "pre-install"}, kept: "1 succeeded " + logs},
+		"a deleted run": {printed: logs, labels: map[string]string{
+			"helm.sh/hook": "pre-install", "helm.sh/hook-delete-policy": "hook-succeeded", appspec.OutputLogPolicyLabel: "hook-succeeded",
+		}},
+	} {
+		run(t, func(c *cluster) {
+			c.finalize()
+			labeled := func(content *appspec.Content) { content.Hooks[0].Service.Labels = tc.labels }
+			c.succeeds("", c.deploy(chart("web:1", migration("job"), password("shop_pw", "sesame"), labeled)))
+			steps := get[appspec.Release](c, shop).Operation.Steps
+			i := slices.IndexFunc(steps, func(s appspec.Step) bool { return s.Type == appspec.StepHook })
+			c.equal(name+": logs of the step", steps[i].Logs, tc.printed)
+			c.equal(name+": kept runs", c.hookRuns(), tc.kept)
 		})
 	}
 }

@@ -16,7 +16,7 @@ import (
 // collectTimeout is when an operation continues without logs. It allows for a change of leader.
 const collectTimeout = 30 * time.Second
 
-// CollectLogs stores the output of tests, failed or kept hooks and failed services, until ctx ends.
+// CollectLogs stores the output of tests, failed, kept or printed hooks and failed services, until ctx ends.
 func (c *Controller) CollectLogs(ctx context.Context) error {
 	return controller.Loop(ctx, c.config.Store, controller.Every(spacing), func(ctx context.Context) (time.Time, error) {
 		var group errgroup.Group

@@ -68,6 +68,7 @@ func (o *operation) wait(ctx context.Context) error {
 		return &command.ExitError{Code: command.CodeInterrupted}
 	})
 	if err == nil && o.Operation.Type != appspec.OpUninstall {
+		o.printHookLogs()
 		progress.WarnOfStack(ctx, s, o.release.api, name)
 	}
 	if err != nil || o.Operation.Error == "" {
@@ -155,6 +156,17 @@ func (o *operation) serviceBars(ctx context.Context, step appspec.Step) []format
 		bars[i].Name = "   " + bars[i].Name
 	}
 	return bars
+}
+
+// printHookLogs prints the logs of successful hooks. Apart from tests, their steps have logs only if [appspec.Hook.PrintsLogs].
+func (o *operation) printHookLogs() {
+	for _, step := range o.Operation.Steps {
+		isSuccessfulHook := step.Type == appspec.StepHook && step.State == appspec.StepSucceeded
+		if isSuccessfulHook && step.Event != appspec.OnTest && step.Logs != "" {
+			step.Logs = o.mask.Text(step.Logs)
+			format.WriteHookLogs(o.release.shell.Err, step)
+		}
+	}
 }
 
 // failure prints the logs of failed hooks, and returns what failed and how to continue.

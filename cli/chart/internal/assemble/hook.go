@@ -157,6 +157,9 @@ func (a *assembler) finishHook(s *service, spec *stackspec.Service) {
 	if spec.Job != nil && spec.Job.Scheduled() {
 		a.failAt(s.last, s.last.key, "a hook cannot have a schedule: remove x-schedule or %s", hookKey)
 	}
+	if policy, _ := s.label(appspec.OutputLogPolicyLabel); policy != nil {
+		spec.Labels[appspec.OutputLogPolicyLabel] = yamlnode.Text(policy) // the managers read only the service's labels
+	}
 	switch policy := spec.TaskTemplate.RestartPolicy; {
 	case policy == nil && (spec.Job == nil || spec.Job.Retries == nil):
 		spec.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: swarm.RestartPolicyConditionNone}
