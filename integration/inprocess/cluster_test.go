@@ -43,6 +43,7 @@ type machine struct {
 	level         int // the feature level of its version of shoal; 0: the present one
 	tuneStore     func(*raftstore.Config)
 	dashboard     node.DashboardConfig
+	probesHost    bool // network probes reach addr: see probedEngine
 
 	cancel context.CancelFunc // nil: stopped
 	done   chan error
@@ -166,7 +167,7 @@ func (m *machine) start() {
 		defer out.Close()
 		m.done <- node.Run(ctx, node.Config{
 			StateDir: filepath.Join(m.dir, "state"), Socket: m.socket(), Engine: "unix://" + filepath.Join(m.dir, "engine.sock"),
-			ListenAddr: m.addr + ":2377", AdvertiseAddr: m.addr, WorkerEngine: m.engine, Version: "test", Level: m.level, UnlockKeyFile: m.unlockKeyFile,
+			ListenAddr: m.addr + ":2377", AdvertiseAddr: m.addr, WorkerEngine: m.workerEngine(), Version: "test", Level: m.level, UnlockKeyFile: m.unlockKeyFile,
 			Log: slog.New(slog.NewTextHandler(out, nil)), TuneStore: m.tuneStore, Dashboard: m.dashboard,
 		})
 	}()

@@ -135,6 +135,8 @@ type Status struct {
 	Response int `json:"response,omitempty" level:"5"`
 	// OOMKills counts the processes that were killed for lack of memory while their container kept running.
 	OOMKills int `json:"oomKills,omitempty" level:"5"`
+	// UpdateLast means that the task's readiness probe asks updates to replace it after the service's other tasks.
+	UpdateLast bool `json:"updateLast,omitempty" level:"5"`
 }
 
 // Restart describes the end of a container that was started again within its task. It is immutable.

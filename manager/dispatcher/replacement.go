@@ -53,16 +53,17 @@ func mountsAll(t *state.Task, volumes []state.TaskVolume) bool {
 	return true
 }
 
-// steadySince keeps the engine's confirmation of an early health check, and a count of kills, from restarting the monitor period.
-// isChanged says that an earlier status of the same batch has changed t.
+// steadySince keeps the engine's confirmation of an early health check, a count of kills and the update order from
+// restarting the monitor period. isChanged says that an earlier status of the same batch has changed t.
 func steadySince(t *state.Task, next taskstate.Status, isChanged bool) time.Time {
-	hasNews := t.Status.Provisional || t.Status.OOMKills != next.OOMKills
+	hasNews := t.Status.Provisional || t.Status.OOMKills != next.OOMKills || t.Status.UpdateLast != next.UpdateLast
 	if !hasNews && t.SteadySince.IsZero() {
 		return time.Time{}
 	}
 	confirmed := t.Status
 	confirmed.Provisional = false
 	confirmed.OOMKills = next.OOMKills
+	confirmed.UpdateLast = next.UpdateLast
 	switch {
 	case !reflect.DeepEqual(confirmed, next):
 		return time.Time{}

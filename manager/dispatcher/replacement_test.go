@@ -67,6 +67,8 @@ func TestConfirmationDoesNotRestartTheMonitorPeriod(t *testing.T) {
 			{taskstate.Status{Provisional: true}, 0},
 			{taskstate.Status{}, time.Minute},
 			{taskstate.Status{}, 2 * time.Minute},
+			{taskstate.Status{UpdateLast: true}, 3 * time.Minute},
+			{taskstate.Status{}, 4 * time.Minute},
 			{taskstate.Status{NotReady: "readiness probe failed"}, 0},
 			{taskstate.Status{}, 0},
 		} {
@@ -78,4 +80,19 @@ func TestConfirmationDoesNotRestartTheMonitorPeriod(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestUpdateOrderIsStoredOnlyAfterFinalization(t *testing.T) {
+	for level, wantWrites := range map[int]int{4: 0, 5: 1} {
+		cluster := &state.Cluster{FeatureLevel: level}
+		cluster.ID = "cluster"
+		task := statetest.Task("t1", "web", 1, "n1", statetest.Observed(taskstate.Running))
+		task.Status.At = task.Status.At.UTC().Round(0)
+		v := statetest.View(cluster, statetest.Node("n1"), task)
+		status := task.Status
+		status.UpdateLast = true
+		if got := planStatuses(v, []Status{{NodeID: "n1", TaskID: "t1", Status: status}}); len(got) != wantWrites {
+			t.Errorf("level %d: %d writes, want %d", level, len(got), wantWrites)
+		}
+	}
 }

@@ -44,6 +44,7 @@ type fleet struct {
 	*statetest.Store
 	mux     *http.ServeMux
 	unready map[string]bool // tasks that fail their readiness probe
+	primary string          // the task that asks to be updated last
 	log     []string        // "+SLOT" for each start, and "-SLOT" for each stop
 
 	mu        sync.Mutex
@@ -172,7 +173,10 @@ func (f *fleet) work(v *state.View) (changes []state.Change) {
 			continue
 		}
 		next := *t
-		if next.Status = f.step(v, t); next.Status.State != t.Status.State || next.Status.NotReady != t.Status.NotReady {
+		next.Status = f.step(v, t)
+		next.Status.UpdateLast = t.ID == f.primary
+		probesDiffer := next.Status.NotReady != t.Status.NotReady || next.Status.UpdateLast != t.Status.UpdateLast
+		if next.Status.State != t.Status.State || probesDiffer {
 			changes = append(changes, state.Put(&next))
 		}
 	}

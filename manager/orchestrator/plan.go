@@ -239,7 +239,7 @@ func (p *planner) update(slots []*slot) {
 	stalled := p.stalled(slots)
 	p.releaseRoom(slots)
 	for i, s := range slots {
-		seen[i] = update.Slot{Made: p.madeByUpdate(s), Idle: s.idle(), Urgent: stalled && !p.available(s)}
+		seen[i] = update.Slot{Made: p.madeByUpdate(s), Idle: s.idle(), Urgent: stalled && !p.available(s), Last: p.updatesLast(s)}
 		seen[i].Dirty = len(seen[i].Made) == 0 && !s.closed && p.slotDirty(s) && p.targetRevision(s) == p.svc.Revision
 		for j, t := range seen[i].Made {
 			if wanted(t) && t.Status.Available() && t.StartAfter.IsZero() && !p.full() {
@@ -262,6 +262,13 @@ func (p *planner) update(slots []*slot) {
 	if step.Status != nil {
 		p.putStatus(step)
 	}
+}
+
+// updatesLast reports whether the task that serves in the slot asks to be replaced after the others.
+// The recreate strategy ignores that, because it starts no task until all outdated ones have stopped.
+func (p *planner) updatesLast(s *slot) bool {
+	asks := func(t *state.Task) bool { return t.Status.UpdateLast && disruption.Available(p.view, t) }
+	return slices.ContainsFunc(s.tasks, asks) && !s.idle() && !p.policy.Recreate
 }
 
 // putStatus records how the update stands and, on a rollback, makes the

@@ -52,7 +52,8 @@ type Task struct {
 	UsedBinds []string `json:",omitempty" level:"2"`
 	// RunningSince is the index from which a task with Networks runs with its current addresses.
 	RunningSince uint64 `json:",omitempty" level:"3"`
-	// SteadySince is the earlier UpdatedAt if the last status has only confirmed a provisional one or counted a kill. Read it with ChangedAt.
+	// SteadySince is the earlier UpdatedAt if the last status has only confirmed a provisional one, counted a kill
+	// or changed UpdateLast. Read it with ChangedAt.
 	SteadySince time.Time `json:",omitzero" level:"4"`
 	// HoldsSlot means that it was stopped with its stack, and gets a replacement whatever the restart policy is.
 	HoldsSlot bool `json:",omitempty" level:"4"`
@@ -256,9 +257,11 @@ func (v *View) StorableStatus(s taskstate.Status) taskstate.Status {
 	if s.Anonymous != nil && !v.HasLevel(LevelProblems) {
 		s.Anonymous = nil
 	}
-	if (s.OOMKills != 0 || s.Response != 0) && !v.HasLevel(LevelVerdicts) {
+	usesLevel5 := s.OOMKills != 0 || s.Response != 0 || s.UpdateLast
+	if usesLevel5 && !v.HasLevel(LevelVerdicts) {
 		s.Response = 0
 		s.OOMKills = 0
+		s.UpdateLast = false
 	}
 	return s
 }

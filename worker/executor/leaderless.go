@@ -185,5 +185,6 @@ func (t *task) isBehind(stored taskstate.Status) bool {
 	if stored.State != own.State {
 		return stored.State < own.State || t.isRestartedLocally() && restartCount(stored.Restart) < t.restarted.Count
 	}
-	return stored.NotReady != own.NotReady || t.isRestartedLocally() && stored.ContainerID != own.ContainerID
+	probesDiffer := stored.NotReady != own.NotReady || stored.UpdateLast != own.UpdateLast
+	return probesDiffer || t.isRestartedLocally() && stored.ContainerID != own.ContainerID
 }

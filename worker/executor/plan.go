@@ -244,6 +244,7 @@ func enter(k known, state taskstate.State, message string, now time.Time) taskst
 	if state > s.State {
 		s.State, s.At, s.Message = state, now, message
 		s.Reason, s.Err, s.NotReady = taskstate.NoReason, "", ""
+		s.UpdateLast = false
 		hasExited := state == taskstate.Failed || state == taskstate.Complete
 		s.Provisional = s.Provisional && hasExited
 	}
@@ -273,5 +274,5 @@ func broken(s taskstate.Status, err error, now time.Time) taskstate.Status {
 func same(a, b taskstate.Status) bool {
 	return a.State == b.State && a.Message == b.Message && a.Err == b.Err && a.ContainerID == b.ContainerID && a.NotReady == b.NotReady &&
 		a.Container == b.Container && a.PID == b.PID && a.ExitCode == b.ExitCode && slices.Equal(a.Ports, b.Ports) && slices.Equal(a.Addrs, b.Addrs) &&
-		a.RouteGeneration == b.RouteGeneration && a.ClosedPort == b.ClosedPort && a.Provisional == b.Provisional
+		a.RouteGeneration == b.RouteGeneration && a.ClosedPort == b.ClosedPort && a.Provisional == b.Provisional && a.UpdateLast == b.UpdateLast
 }

@@ -160,6 +160,7 @@ func (t *task) combine() taskstate.Status {
 		s.State, s.Message = taskstate.Running, "waiting for the other containers"
 	}
 	s.Provisional = slices.ContainsFunc(t.members, func(m *member) bool { return m.status.Provisional })
+	s.UpdateLast = slices.ContainsFunc(t.members, func(m *member) bool { return m.status.UpdateLast })
 	return t.withRestart(t.progress(s))
 }
 

@@ -203,6 +203,7 @@ func observePorts(k known, now time.Time) step {
 	}
 	s.Reason = cmp.Or(k.probed.Reason, k.portStatus.Reason)
 	s.NotReady = k.probed.NotReady
+	s.UpdateLast = k.probed.UpdateLast
 	if k.relapsed {
 		s.Reason = taskstate.ReasonUnhealthy
 		s.NotReady = messageRelapsed

@@ -88,7 +88,8 @@ func (e *Executor) startProber(ctx context.Context, m *member, probes *runspec.P
 		cfg.OnStarted = cfg.OnChange
 	}
 	if m.status.State == taskstate.Running {
-		cfg.StartedAt, cfg.Resume = m.status.At, &probe.Status{NotReady: m.status.NotReady, Reason: m.status.Cause()}
+		cfg.StartedAt = m.status.At
+		cfg.Resume = &probe.Status{NotReady: m.status.NotReady, Reason: m.status.Cause(), UpdateLast: m.status.UpdateLast}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	p := &prober{Prober: probe.New(cfg), pid: c.PID, stop: cancel}

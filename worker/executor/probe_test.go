@@ -80,6 +80,41 @@ func TestReadinessSurvivesDaemonRestarts(t *testing.T) {
 	})
 }
 
+func TestUpdateOrderSurvivesADaemonRestart(t *testing.T) {
+	probed := runspec.Features{Probes: &runspec.Probes{Readiness: execProbe("ok")}}
+	sidecar := runspec.Container{Name: "agent", Spec: swarm.ContainerSpec{Image: "probe", Command: []string{"serve"}}, Features: probed}
+	for name, run := range map[string]runspec.Spec{"main container": {Features: probed}, "sidecar": {Sidecars: []runspec.Container{sidecar}}} {
+		synctest.Test(t, func(t *testing.T) {
+			fake := engine.NewFake("probe")
+			h := newHarness(t, fake)
+			task := hooked(aTask("t1", taskstate.Running, "serve"), run)
+			h.x.Set(set(task), true)
+			h.after(time.Minute)
+			before := h.reports()
+			wantReports := func(when string, want int) {
+				t.Helper()
+				h.after(time.Minute)
+				h.wantReadiness("")
+				if got := h.reports() - before; got != want || h.last("t1").UpdateLast {
+					t.Errorf("%s, %s: %d reports, want %d; the last is %+v", name, when, got, want, h.last("t1"))
+				}
+			}
+
+			h.halt()
+			h.boot()
+			task.Status = h.last("t1")
+			task.Status.UpdateLast = true
+			fake.Fail("Exec", 1000, errdefs.ErrUnavailable)
+			h.x.Set(set(task), true)
+			wantReports("before the first check", 0)
+			fake.Fail("Exec", 0, nil)
+			wantReports("after checks without the header", 1)
+			h.x.Set(set(task), true)
+			wantReports("while the managers have the old status", 2)
+		})
+	}
+}
+
 func TestFailedProbeFailsTheTask(t *testing.T) {
 	failing := execProbe("say", "secret", "exit", "3")
 	for kind, probes := range map[string]runspec.Probes{"startup": {Startup: failing}, "liveness": {Liveness: failing}} {

@@ -94,7 +94,7 @@ func (t *task) add(a assignment.Task, r role, spec *runspec.Container) *member {
 	s.Stopping = false
 	switch {
 	case r != roleMain:
-		m.name, s = spec.Name, taskstate.Status{State: s.State, At: s.At, Provisional: s.Provisional}
+		m.name, s = spec.Name, taskstate.Status{State: s.State, At: s.At, Provisional: s.Provisional, UpdateLast: s.UpdateLast}
 		if a.Status.Container == m.name && a.Status.NotReady != "" {
 			s.Reason, s.NotReady = a.Status.Reason, strings.TrimPrefix(a.Status.NotReady, m.String()+": ")
 		}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"syscall"
 
 	"shoal/api/runspec"
@@ -37,7 +38,8 @@ type Container struct {
 func (c Container) Check(ctx context.Context, p *runspec.Probe) error {
 	switch {
 	case p.HTTP != nil:
-		return describe("HTTP", p.HTTP.Port, checkHTTP(ctx, c.Network, p.HTTP))
+		_, err := c.checkOrder(ctx, p.HTTP)
+		return err
 	case p.GRPC != nil:
 		return describe("gRPC", p.GRPC.Port, checkGRPC(ctx, c.Network, p.GRPC))
 	case p.TCP != nil:
@@ -49,6 +51,12 @@ func (c Container) Check(ctx context.Context, p *runspec.Probe) error {
 	default:
 		return c.checkExec(ctx, p.Exec)
 	}
+}
+
+// checkOrder implements orderChecker.
+func (c Container) checkOrder(ctx context.Context, p *runspec.HTTPProbe) (updateLast bool, err error) {
+	header, err := checkHTTP(ctx, c.Network, p)
+	return strings.EqualFold(header.Get(updateOrderHeader), "last"), describe("HTTP", p.Port, err)
 }
 
 func (c Container) checkExec(ctx context.Context, command []string) error {

@@ -86,6 +86,34 @@ func TestHTTP(t *testing.T) {
 	}
 }
 
+func TestHTTPReadsTheUpdateOrder(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header()["shoal-update-order"] = r.URL.Query()["order"]
+		switch r.URL.Path {
+		case "/sick":
+			w.WriteHeader(http.StatusServiceUnavailable)
+		case "/moved":
+			http.Redirect(w, r, "/?"+r.FormValue("then"), http.StatusFound)
+		}
+	}))
+	defer server.Close()
+	for path, want := range map[string]bool{
+		"/":                        false,
+		"/?order=last":             true,
+		"/?order=Last":             true,
+		"/?order=first":            false,
+		"/sick?order=last":         false,
+		"/moved?order=last":        false,
+		"/moved?then=order%3Dlast": true,
+	} {
+		spec := runspec.Probe{HTTP: &runspec.HTTPProbe{Port: portOfListener(server.Listener), Path: path}, Timeout: time.Minute}
+		got, err := New(Config{Checker: loopback(t)}).check(t.Context(), &spec)
+		if wantsFailure := path == "/sick?order=last"; got != want || (err != nil) != wantsFailure {
+			t.Errorf("%s: got %t and error %v, want %t", path, got, err, want)
+		}
+	}
+}
+
 func TestTCPAndTimeouts(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0") // never responds
 	if err != nil {
@@ -95,7 +123,7 @@ func TestTCPAndTimeouts(t *testing.T) {
 	wantResult(t, c, runspec.Probe{TCP: &runspec.TCPProbe{Port: port}}, "")
 	for _, p := range []runspec.Probe{{HTTP: &runspec.HTTPProbe{Port: port}}, {HTTP: &runspec.HTTPProbe{Port: port, TLS: true}}, {GRPC: &runspec.GRPCProbe{Port: port}}} {
 		p.Timeout = 20 * time.Millisecond
-		if err := New(Config{Checker: c}).check(t.Context(), &p); !errors.Is(err, Failure("timed out after 20ms")) {
+		if _, err := New(Config{Checker: c}).check(t.Context(), &p); !errors.Is(err, Failure("timed out after 20ms")) {
 			t.Errorf("%+v: %v, want a timeout", p, err)
 		}
 	}

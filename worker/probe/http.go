@@ -20,34 +20,36 @@ const (
 	maxRedirects = 10
 	maxBody      = 10 << 10
 	maxResponse  = 1 << 20
+	// updateOrderHeader has the value "last" if updates should replace the task after the others.
+	updateOrderHeader = "Shoal-Update-Order"
 )
 
 // checkHTTP follows redirects to the task's own address. Like the kubelet, it counts a redirect
-// to another host as a success, without following it.
-func checkHTTP(ctx context.Context, network Network, p *runspec.HTTPProbe) error {
+// to another host as a success, without following it. It returns the header of the response that passed.
+func checkHTTP(ctx context.Context, network Network, p *runspec.HTTPProbe) (http.Header, error) {
 	host, err := network.Host()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	req := newRequest(host, p)
 	for range maxRedirects {
 		resp, err := roundTrip(ctx, network, req) //nolint:bodyclose // roundTrip has closed the connection
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if resp.StatusCode < http.StatusOK || resp.StatusCode >= http.StatusBadRequest {
-			return Failure("status " + strconv.Itoa(resp.StatusCode))
+			return nil, Failure("status " + strconv.Itoa(resp.StatusCode))
 		}
 		if resp.StatusCode < http.StatusMultipleChoices {
-			return nil
+			return resp.Header, nil
 		}
 		next, err := resp.Location()
 		if err != nil || next.Hostname() != host {
-			return nil //nolint:nilerr // there is no redirect to follow
+			return resp.Header, nil //nolint:nilerr // there is no redirect to follow
 		}
 		req.URL = next
 	}
-	return Failure("too many redirects")
+	return nil, Failure("too many redirects")
 }
 
 func newRequest(host string, p *runspec.HTTPProbe) *http.Request {

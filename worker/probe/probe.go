@@ -38,12 +38,19 @@ type Status struct {
 	Failure string
 	// Reason classifies both.
 	Reason taskstate.Reason
+	// UpdateLast means that the container is ready, and that its readiness probe last passed with "Shoal-Update-Order: last".
+	UpdateLast bool
 }
 
 // Checker runs a probe once. It returns a [Failure] if the container fails the check. Any other
 // error means that the check could not be run, and counts as neither success nor failure.
 type Checker interface {
 	Check(ctx context.Context, p *runspec.Probe) error
+}
+
+// orderChecker is a Checker that also reads the update order from the response to an HTTP probe.
+type orderChecker interface {
+	checkOrder(ctx context.Context, p *runspec.HTTPProbe) (updateLast bool, err error)
 }
 
 // Failure is the reason why a container fails a check.
@@ -125,7 +132,7 @@ func (p *Prober) Run(ctx context.Context) {
 	var group sync.WaitGroup
 	switch {
 	case probes.Readiness == nil:
-		p.setReady()
+		p.setReady(false)
 	case p.cfg.Early:
 		group.Go(func() { p.recheck(ctx, probes.Readiness.WithDefaults()) })
 	default:
@@ -180,7 +187,7 @@ func (p *Prober) readiness(ctx context.Context, spec runspec.Probe) {
 		switch {
 		case r.err == nil && r.count >= spec.SuccessThreshold:
 			wasReady = true
-			p.setReady()
+			p.setReady(r.updateLast)
 		case r.err != nil && !wasReady:
 			p.setWaiting("readiness", r.err)
 			wait := min(retry, spec.Period)
@@ -197,14 +204,14 @@ func (p *Prober) readiness(ctx context.Context, spec runspec.Probe) {
 func (p *Prober) recheck(ctx context.Context, spec runspec.Probe) {
 	const ageToPeriod = 5
 	if p.cfg.Resume == nil {
-		p.setReady()
+		p.setReady(false)
 	}
 	passedAt := time.Now()
 	spec.InitialDelay = passedAt.Sub(p.cfg.StartedAt) + spec.Period
 	p.repeat(ctx, "readiness", &spec, func(r result) time.Duration {
 		switch {
 		case r.err == nil:
-			p.setReady()
+			p.setReady(r.updateLast)
 		case r.count >= spec.FailureThreshold:
 			p.setNotReady(r.err)
 		}
@@ -224,8 +231,9 @@ func (p *Prober) delay(spec *runspec.Probe) time.Duration {
 
 // result is the outcome of a check, and how many consecutive checks had that outcome.
 type result struct {
-	err   error
-	count int
+	err        error
+	count      int
+	updateLast bool
 }
 
 // repeat runs checks until ctx ends. handle returns the time from the start of a check to the
@@ -242,7 +250,7 @@ func (p *Prober) repeat(ctx context.Context, kind string, spec *runspec.Probe, h
 		case <-timer.C:
 		}
 		wait := spec.Period
-		err := p.check(ctx, spec)
+		updateLast, err := p.check(ctx, spec)
 		if ctx.Err() != nil {
 			return
 		}
@@ -252,7 +260,7 @@ func (p *Prober) repeat(ctx context.Context, kind string, spec *runspec.Probe, h
 			if (err == nil) != (last.err == nil) {
 				last.count = 0
 			}
-			last = result{err, last.count + 1}
+			last = result{err, last.count + 1, updateLast}
 			if wait = handle(last); wait == 0 {
 				return
 			}
@@ -267,23 +275,30 @@ func untilTick(due time.Time) time.Duration {
 	return time.Until(due) + (tick-time.Duration(due.UnixNano())%tick)%tick
 }
 
-func (p *Prober) check(ctx context.Context, spec *runspec.Probe) error {
+func (p *Prober) check(ctx context.Context, spec *runspec.Probe) (updateLast bool, err error) {
 	limited, cancel := p.withTimeout(ctx, spec)
 	defer cancel()
-	err := p.cfg.Checker.Check(limited, spec)
+	if c, readsOrder := p.cfg.Checker.(orderChecker); readsOrder && spec.HTTP != nil {
+		updateLast, err = c.checkOrder(limited, spec.HTTP)
+	} else {
+		err = p.cfg.Checker.Check(limited, spec)
+	}
 	deadline, _ := limited.Deadline()
 	switch {
 	case err == nil || limited.Err() == nil && time.Now().Before(deadline):
-		return err
+		return updateLast, err
 	case p.cfg.Paused != nil && p.cfg.Paused(ctx):
-		return errors.New("the container is paused")
+		return false, errors.New("the container is paused")
 	default:
-		return taskstate.ReasonProbeTimeout.Wrap(Failure("timed out after " + spec.Timeout.String()))
+		return false, taskstate.ReasonProbeTimeout.Wrap(Failure("timed out after " + spec.Timeout.String()))
 	}
 }
 
-func (p *Prober) setReady() {
-	p.update(func(s *Status) { *s, p.wasReady = Status{}, true })
+func (p *Prober) setReady(updateLast bool) {
+	p.update(func(s *Status) {
+		*s = Status{UpdateLast: updateLast}
+		p.wasReady = true
+	})
 }
 
 // setWaiting records the error of a container that has never been ready, unless it was reported before.
@@ -300,7 +315,7 @@ func (p *Prober) setWaiting(kind string, err error) {
 func (p *Prober) setNotReady(err error) {
 	p.update(func(s *Status) {
 		if s.NotReady == "" {
-			s.Reason, s.NotReady = classify(err), "readiness probe failed: "+err.Error()
+			*s = Status{Reason: classify(err), NotReady: "readiness probe failed: " + err.Error()}
 		}
 	})
 }

@@ -39,6 +39,19 @@ func (s *script) Check(ctx context.Context, p *runspec.Probe) error {
 	return Failure(string(step))
 }
 
+// checkOrder takes the letters from the path. "L" succeeds, and asks to be updated last.
+func (s *script) checkOrder(ctx context.Context, p *runspec.HTTPProbe) (bool, error) {
+	err := s.Check(ctx, scripted(p.Path))
+	if errors.Is(err, Failure("L")) {
+		return true, nil
+	}
+	return false, err
+}
+
+func overHTTP(steps string) *runspec.Probe {
+	return &runspec.Probe{HTTP: &runspec.HTTPProbe{Path: steps}}
+}
+
 func scripted(steps string, change ...func(*runspec.Probe)) *runspec.Probe {
 	p := &runspec.Probe{Exec: []string{steps}}
 	for _, c := range change {
@@ -93,6 +106,22 @@ func TestStatusChanges(t *testing.T) {
 			Config{Probes: runspec.Probes{Startup: scripted("a"), Readiness: scripted("aa+")}, Resume: &Status{}},
 			[]string{"0s ready"},
 		},
+		"the update order is reported when it changes": {
+			Config{Probes: runspec.Probes{Readiness: overHTTP("LL++L")}},
+			[]string{"0s waiting for readiness probe", "0s ready, last", "20s ready", "40s ready, last"},
+		},
+		"the update order lasts as long as readiness": {
+			Config{Probes: runspec.Probes{Readiness: overHTTP("LaaLaaa")}},
+			[]string{"0s waiting for readiness probe", "0s ready, last", "1m0s readiness probe failed: a"},
+		},
+		"only the readiness probe sets the update order": {
+			Config{Probes: runspec.Probes{Startup: overHTTP("L"), Liveness: overHTTP("L")}},
+			[]string{"0s waiting for startup probe", "0s ready"},
+		},
+		"a resumed container keeps its update order": {
+			Config{Probes: runspec.Probes{Readiness: overHTTP("L")}, Resume: &Status{UpdateLast: true}},
+			[]string{"0s ready, last"},
+		},
 		"a resumed container keeps its reason": {
 			Config{Probes: runspec.Probes{Readiness: scripted("a")}, Resume: &Status{NotReady: "old"}},
 			[]string{"0s old"},
@@ -121,6 +150,9 @@ func history(t *testing.T, cfg Config) (seen []string) {
 			text = "FAILED " + failure
 		} else if text == "" {
 			text = "ready"
+		}
+		if p.Status().UpdateLast {
+			text += ", last"
 		}
 		seen = append(seen, fmt.Sprint(time.Since(cfg.StartedAt), " ", text))
 	}

@@ -8,6 +8,7 @@
 package update
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +33,8 @@ type Slot struct {
 	Idle bool
 	// Urgent: the slot is replaced whatever the parallelism is.
 	Urgent bool
+	// Last: the slot's task asks to be replaced after the others, as the primary of a database does.
+	Last bool
 	// Made are the tasks that this update put here, oldest first. They are of
 	// the service's revision and took the place of one that was outdated.
 	Made []*state.Task
@@ -293,16 +296,20 @@ func (p progress) tooManyFailures() bool {
 }
 
 // advance gives dirty slots to the workers that are free. Idle ones come first:
-// while there are any left, none that serves is touched.
+// while there are any left, none that serves is touched. Those that ask to be last wait
+// until the others are updated, even if a worker is free.
 func (p progress) advance(slots []Slot) Step {
 	step := Step{Due: p.rested}
 	free := p.dirty
 	if n := p.config.Parallelism; n > 0 {
 		free = int(min(uint64(p.dirty), n-min(n, uint64(p.inFlight+p.resting)))) //nolint:gosec // at most dirty
 	}
+	othersRemain := p.inFlight+p.resting > 0 || slices.ContainsFunc(slots, func(s Slot) bool { return s.Dirty && !s.Last })
 	for _, idle := range []bool{true, false} {
 		for i, s := range slots {
-			if s.Dirty && s.Idle == idle && (s.Urgent || len(step.Replace) < free) {
+			isHeld := s.Last && othersRemain
+			hasTurn := !isHeld && len(step.Replace) < free
+			if s.Dirty && s.Idle == idle && (s.Urgent || hasTurn) {
 				step.Replace = append(step.Replace, i)
 			}
 		}

@@ -33,7 +33,7 @@ func slots(parts ...any) (all []Slot) {
 		case *state.Task:
 			all = append(all, Slot{Made: []*state.Task{p}})
 		case string:
-			all = append(all, Slot{Dirty: p != "clean", Idle: p == "idle"})
+			all = append(all, Slot{Dirty: p != "clean", Idle: p == "idle", Last: p == "last"})
 		}
 	}
 	return all
@@ -77,6 +77,12 @@ func TestNextReplaces(t *testing.T) {
 		"a worker sleeps after its slot":                        {&swarm.UpdateConfig{Parallelism: 1, Delay: 10 * time.Second}, slots(running(4*time.Second), "dirty"), nil, 6 * time.Second},
 		"and wakes":                                             {&swarm.UpdateConfig{Parallelism: 1, Delay: 10 * time.Second}, slots(running(10*time.Second), "dirty"), []int{1}, 0},
 		"others do not wait for it":                             {&swarm.UpdateConfig{Parallelism: 2, Delay: 10 * time.Second}, slots(running(4*time.Second), "dirty", "dirty"), []int{1}, 6 * time.Second},
+		"a slot that asks to be last is passed over":            {nil, slots("last", "dirty"), []int{1}, 0},
+		"it follows once the others run":                        {nil, slots("last", running(0)), []int{0}, 0},
+		"it leaves a worker unused":                             {&swarm.UpdateConfig{Parallelism: 2}, slots("last", "dirty"), []int{1}, 0},
+		"it waits for those in flight":                          {&swarm.UpdateConfig{}, slots("last", preparing), nil, 0},
+		"it waits for the delay":                                {&swarm.UpdateConfig{Parallelism: 2, Delay: 10 * time.Second}, slots("last", running(4*time.Second)), nil, 6 * time.Second},
+		"if all ask, the usual order applies":                   {nil, slots("last", "last"), []int{0}, 0},
 		"a failure frees the worker (continue)":                 {&swarm.UpdateConfig{Parallelism: 1, FailureAction: "continue"}, slots(made("f", taskstate.Rejected, 0, 0), "dirty"), []int{1}, 0},
 	} {
 		got := Next(service(swarm.UpdateStateUpdating, c.config), c.slots, now())
