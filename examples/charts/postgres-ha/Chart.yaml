@@ -1,5 +1,5 @@
 apiVersion: v2
 name: postgres-ha
-description: PostgreSQL with synchronous replication and automatic failover, which loses no acknowledged commit
-version: 1.0.0
+description: PostgreSQL with automatic failover that loses no acknowledged commit, and with point-in-time recovery
+version: 1.1.0
 appVersion: "17"

@@ -35,7 +35,7 @@ func (s System) Install(ctx context.Context) (string, error) {
 func Patroni() System {
 	return System{
 		Name: "patroni", Suite: "trixie",
-		Packages: []string{"patroni", "python3-etcd", "python3-psycopg2", "postgresql-17", "etcd-server", "haproxy"},
+		Packages: []string{"patroni", "python3-etcd", "python3-psycopg2", "postgresql-17", "etcd-server", "haproxy", "pgbackrest", "ca-certificates"},
 		Setup: `rm -rf root/etc/apt/sources.list root/etc/apt/sources.list.d/* root/usr/lib/postgresql/*/lib/bitcode
 rm -f root/usr/lib/postgresql/*/lib/llvmjit* root/usr/lib/*/libLLVM* root/usr/lib/*/libz3*
 tar -C root --numeric-owner -cf rootfs.tar .

@@ -11,8 +11,8 @@ services:
     {{- with .Values.proxy.port }}
     ports: ["{{ . }}:5432"]
     {{- end }}
-    # So that a hook which depends on the proxy gets the servers deployed too.
-    depends_on: [{{ $name }}-server]
+    # A hook that depends on the proxy gets the servers deployed too, and a failed install shows their logs.
+    depends_on: { {{- $name }}-server: {condition: service_healthy}}
     x-traffic: prefer-node
     x-probes:
       # HAProxy takes a server for the primary until its first check.

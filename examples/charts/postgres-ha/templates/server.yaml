@@ -1,25 +1,26 @@
 {{- $name := .Chart.Name -}}
 services:
   {{ $name }}-server:
-    image: {{ .Values.image | quote }}
+    {{- include "postgres-ha.container" . | nindent 4 }}
     command: [postgres-ha, serve]
-    init: true
     shm_size: 256M
     environment:
       PEERS: {{ $name }}-peers
       DATABASE: {{ .Values.database | quote }}
       USERNAME: {{ .Values.username | quote }}
       PARAMETERS: {{ toJson (.Values.parameters | default dict) | quote }}
+      SLOTS: {{ toJson (.Values.slots | default list) | quote }}
     secrets:
       - {source: {{ $name }}-password, target: password}
       {{- range list "superuser" "replication" "api" }}
       - {source: {{ $name }}-{{ . }}-password, target: {{ . }}-password}
       {{- end }}
-    volumes: ["{{ $name }}-data:/data"]
-    x-mounts:
-      - {scratch: run, target: /run/postgresql, memory: true, size: 16M}
-    # etcd has no passwords, so applications are not on this network.
-    networks: [{{ $name }}-cluster]
+      {{- include "postgres-ha.archiveSecrets" . | indent 6 }}
+    volumes:
+      - {{ $name }}-data:/data
+      {{- if .Values.archive.volume }}
+      - {{ $name }}-archive:/archive
+      {{- end }}
     x-endpoints:
       {{ $name }}-peers: {headless: true, publish_not_ready: true}
     x-probes:
@@ -50,16 +51,3 @@ volumes:
       on_node_loss: wait
       # A longer pause of the primary would cause a failover.
       quiesce: {pause_timeout: 8s}
-
-secrets:
-  {{ $name }}-password:
-    content: {{ .Values.password | default (include "postgres-ha.password" (list . (print $name "-password"))) | quote }}
-  {{- $superuser := include "postgres-ha.password" (list . (print $name "-superuser-password")) }}
-  {{ $name }}-superuser-password:
-    content: {{ $superuser | quote }}
-  {{ $name }}-pgpass:
-    content: {{ print "*:*:*:postgres:" $superuser | quote }}
-  {{- range list "replication" "api" }}
-  {{ $name }}-{{ . }}-password:
-    content: {{ include "postgres-ha.password" (list $ (print $name "-" . "-password")) | quote }}
-  {{- end }}

@@ -8,16 +8,22 @@ from collections.abc import Callable
 
 import psycopg2
 
-from . import backup, patroni, server
+from . import accounts, archive, backup, jobs, patroni, restore, server
 from .common import Failure
 
 COMMANDS: dict[str, Callable[..., None]] = {
+    "restore": restore.restore,
+    "times": archive.show,
     "serve": server.serve,
     "check": patroni.check_version,
-    "set-up": patroni.set_up,
+    "set-up": accounts.set_up,
+    "idle": backup.idle,
     "dump": backup.dump,
-    "restore": backup.restore,
+    "discard": backup.discard,
     "verify": backup.verify,
+    "check-settings": jobs.check_settings,
+    "check-archive": jobs.check_archive,
+    "report-restore": jobs.report_restore,
 }
 
 
@@ -25,18 +31,22 @@ def main() -> None:
     logging.basicConfig(stream=sys.stdout, format="postgres-ha: %(message)s", level=logging.INFO)
     parser = argparse.ArgumentParser(prog="postgres-ha", description=__doc__)
     commands = parser.add_subparsers(required=True, metavar="COMMAND")
+    parsers = {}
     for name, function in COMMANDS.items():
-        command = commands.add_parser(name, help=function.__doc__)
-        command.set_defaults(function=function)
-        if function is backup.restore:
-            command.add_argument("databases", nargs="*", metavar="DATABASE", help="the default is all in the dump")
-        if function is patroni.set_up:
-            command.add_argument("event", nargs="*", help=argparse.SUPPRESS)
+        parsers[name] = commands.add_parser(name, help=function.__doc__)
+        parsers[name].set_defaults(function=function)
+    parsers["restore"].add_argument("databases", nargs="*", metavar="DATABASE", help="the default is all")
+    parsers["restore"].add_argument("--time", dest="when", metavar="TIME", help="a time such as 2027-01-31T14:05:00Z, or latest")
+    parsers["restore"].add_argument("--from", dest="source", default="", metavar="NAME", help="the default is this release's archive")
+    parsers["set-up"].add_argument("event", nargs="*", help=argparse.SUPPRESS)
+    parsers["check-settings"].add_argument("--install", action="store_true", help=argparse.SUPPRESS)
     arguments = vars(parser.parse_args())
     try:
         arguments.pop("function")(**arguments)
     except (Failure, OSError, psycopg2.Error, subprocess.CalledProcessError) as error:
         sys.exit(f"postgres-ha: {error}")
+    except KeyboardInterrupt:
+        sys.exit(130)
 
 
 main()

@@ -1,6 +1,7 @@
 """Paths, names and clients that all commands use."""
 
 import contextlib
+import datetime
 import http.client
 import json
 import os
@@ -13,6 +14,7 @@ import psycopg2
 from psycopg2.extensions import cursor as Cursor
 
 DATA = pathlib.Path("/data")
+PGDATA = DATA / "postgres"
 RUN = pathlib.Path("/run/postgresql")  # in memory
 
 # The errors of a request to a server that is down or not ready.
@@ -25,6 +27,33 @@ class Failure(Exception):
 
 def secret(name: str) -> str:
     return pathlib.Path("/run/secrets", name).read_text()
+
+
+def write_private(path: pathlib.Path, content: str) -> None:
+    """Replaces a file in one step, because other processes may be reading it."""
+    new = path.with_name(path.name + ".new")
+    new.touch(mode=0o600)
+    new.write_text(content)
+    new.rename(path)
+
+
+def require_space(place: str, free: int, size: int) -> None:
+    needed = size + size // 10
+    if free < needed:
+        raise Failure(f"{place} has {free >> 20} MB free, and needs {needed >> 20} MB: enlarge it first")
+
+
+def parse_time(text: str) -> float:
+    """A time without a zone is in UTC."""
+    try:
+        moment = datetime.datetime.fromisoformat(text.strip().removesuffix("UTC").strip())
+    except ValueError:
+        raise Failure(f'"{text}" is not a time: write one such as 2027-01-31T14:05:00Z or "2027-01-31 15:05:00+01", or latest') from None
+    return moment.replace(tzinfo=moment.tzinfo or datetime.UTC).timestamp()
+
+
+def format_time(seconds: float, precision: str = "seconds") -> str:
+    return datetime.datetime.fromtimestamp(seconds, datetime.UTC).isoformat(timespec=precision).replace("+00:00", "Z")
 
 
 def own_name() -> str:

@@ -1,12 +1,13 @@
 """The etcd member on each of the first three servers, in which Patroni elects the primary."""
 
 import base64
+import contextlib
 import json
 import shutil
 import subprocess
 from typing import Literal, TypedDict
 
-from .common import DATA, address, name_of, own_name, request
+from .common import DATA, UNAVAILABLE, address, name_of, own_name, request
 
 DIRECTORY = DATA / "etcd"
 SIZE = 3
@@ -24,6 +25,7 @@ class Response(TypedDict, total=False):
     header: dict[str, str]
     leader: str
     members: list[Member]
+    kvs: list[dict[str, str]]
 
 
 def members() -> list[str]:
@@ -59,9 +61,22 @@ def call(host: str, path: str, body: object) -> Response:
     return response
 
 
+def call_any(path: str, **fields: str) -> Response:
+    body = {name: base64.b64encode(value.encode()).decode() for name, value in fields.items()}
+    *first, last = client_hosts()
+    for host in first:
+        with contextlib.suppress(*UNAVAILABLE):
+            return call(host, path, body)
+    return call(last, path, body)
+
+
 def put(key: str, value: str) -> None:
-    encoded = {"key": base64.b64encode(key.encode()).decode(), "value": base64.b64encode(value.encode()).decode()}
-    call("127.0.0.1:2379", "kv/put", encoded)
+    call_any("kv/put", key=key, value=value)
+
+
+def get(key: str) -> str | None:
+    found = call_any("kv/range", key=key).get("kvs")
+    return base64.b64decode(found[0]["value"]).decode() if found else None
 
 
 def awaits_former_members() -> bool:

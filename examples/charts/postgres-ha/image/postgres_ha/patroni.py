@@ -12,15 +12,20 @@ import tempfile
 from collections.abc import Callable
 from typing import TypedDict
 
-from psycopg2 import sql
-from psycopg2.extensions import encrypt_password
+from . import etcd, settings
+from .common import DATA, PGDATA, RUN, UNAVAILABLE, Failure, address, cursor, ordinal, own_name, request, secret, write_private
 
-from . import etcd
-from .common import DATA, RUN, UNAVAILABLE, Failure, address, cursor, ordinal, own_name, request, secret, select_value
-
-PGDATA = DATA / "postgres"
 SCOPE = "postgres"
+SETTINGS_KEY = f"/service/{SCOPE}/config"
+SETTINGS_FILE = RUN / "patroni.json"
 URL = "http://127.0.0.1:8008"
+
+# Patroni logs a line in each loop. It resets the setting log.loggers when a server restarts, but leaves a filter alone.
+PROGRAM = """
+import logging, patroni.__main__
+patroni.__main__.logger.addFilter(lambda record: record.levelno >= logging.WARNING)
+patroni.__main__.main()
+"""
 
 # Patroni reads these only from etcd. Each server has its own copy of the others, so that a bad update stops only the first.
 SHARED_PARAMETERS = {
@@ -54,11 +59,20 @@ def has_database() -> bool:
 def parameters() -> dict[str, object]:
     """Returns the settings for postgresql.conf."""
     volume_mb = shutil.disk_usage(DATA).total >> 20
-    return {
+    max_wal_mb = max(32, min(1024, volume_mb // 8))
+    values: dict[str, object] = {
+        "max_wal_size": f"{max_wal_mb}MB",
+        "min_wal_size": f"{min(80, max_wal_mb)}MB",
+        "wal_keep_size": f"{min(128, max_wal_mb // 2)}MB",
         # A standby that is further behind is copied again.
         "max_slot_wal_keep_size": f"{min(4096, volume_mb // 4)}MB",
         **json.loads(os.environ["PARAMETERS"]),
     }
+    if values.get("wal_level") == "logical":  # standbys then copy the failover slots
+        values = {"sync_replication_slots": "on", "hot_standby_feedback": "on", **values}
+    if settings.writes_archive():
+        values.update(archive_mode="always", archive_command="pgbackrest-archive-wal %p")
+    return values
 
 
 def check_parameters() -> None:
@@ -74,6 +88,7 @@ def check_parameters() -> None:
 def shared_settings() -> dict[str, object]:
     """Returns the settings that all servers read from etcd."""
     shared = {name: value for name, value in parameters().items() if name in SHARED_PARAMETERS}
+    is_replicated = not settings.load()["single"]
     return {
         "ttl": 20,  # the lowest that Patroni accepts
         "loop_wait": 1,
@@ -81,8 +96,10 @@ def shared_settings() -> dict[str, object]:
         "primary_start_timeout": 30,
         "member_slots_ttl": "1d",
         # A commit waits for any one standby, and for ever if there is none.
-        "synchronous_mode": "quorum",
-        "synchronous_mode_strict": True,
+        "synchronous_mode": "quorum" if is_replicated else False,
+        "synchronous_mode_strict": is_replicated,
+        "slots": {name: {"type": "physical"} for name in json.loads(os.environ["SLOTS"])},
+        "ignore_slots": [{"type": "logical"}],  # Patroni drops the slots that it does not know
         # The primary continues without etcd while it reaches all other servers.
         "failsafe_mode": True,
         "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": shared},
@@ -101,7 +118,6 @@ def own_settings() -> dict[str, object]:
             "authentication": {"username": "patroni", "password": secret("api-password")},
             "request_queue_size": 128,
         },
-        "log": {"loggers": {"patroni.__main__": "WARNING"}},  # which otherwise logs a line in each loop
         "watchdog": {"mode": "off"},
         "postgresql": {
             "listen": "0.0.0.0:5432",
@@ -131,22 +147,30 @@ def own_settings() -> dict[str, object]:
 
 def publish_settings() -> None:
     """Patroni would read them from its file only once, when it creates the database."""
-    etcd.put(f"/service/{SCOPE}/config", json.dumps(shared_settings()))
+    etcd.put(SETTINGS_KEY, json.dumps(shared_settings()))
 
 
-def start(may_create_database: bool) -> subprocess.Popen[bytes]:
-    settings = own_settings()
+def is_growing() -> bool:
+    """Reports whether a single server is getting standbys. Its commits must not wait for them before one has its copy."""
+    stored = etcd.get(SETTINGS_KEY)
+    was_single = stored is not None and not json.loads(stored).get("synchronous_mode")
+    return was_single and not settings.load()["single"]
+
+
+def configure(may_create_database: bool = False) -> None:
+    values = own_settings()
     if may_create_database:
-        settings["bootstrap"] = {
+        values["bootstrap"] = {
             "dcs": shared_settings(),
             "initdb": ["data-checksums", {"encoding": "UTF8"}, {"locale": "C.UTF-8"}],
             "post_bootstrap": "postgres-ha set-up",
         }
-    path = RUN / "patroni.json"
-    path.touch(mode=0o600)
-    path.write_text(json.dumps(settings))
+    write_private(SETTINGS_FILE, json.dumps(values))
+
+
+def start() -> subprocess.Popen[bytes]:
     # initdb gets the superuser's password in a temporary file.
-    return subprocess.Popen(["patroni", path], env={**os.environ, "TMPDIR": str(RUN)})
+    return subprocess.Popen(["python3", "-c", PROGRAM, SETTINGS_FILE], env={**os.environ, "TMPDIR": str(RUN)})
 
 
 def passes(check: str) -> bool:
@@ -168,52 +192,17 @@ def post(path: str, body: object, timeout: float) -> str:
 
 
 def hand_over(refuse_clients: Callable[[], None]) -> None:
-    """Makes a standby the primary. An update begins with the highest ordinal, which it will not stop again."""
+    """Makes a standby the primary. An update replaces the primary last, so the standbys already have it."""
     standbys = [member["name"] for member in members() if member.get("state") == "streaming"]
     if not standbys:
         return
     with cursor() as database:
         database.execute("CHECKPOINT")  # shortens the one during which no server accepts writes
     refuse_clients()
-    for candidate in sorted(standbys, key=ordinal, reverse=True):
+    # Patroni's first request to a standby can use a connection to its former task, and then refuses it.
+    for candidate in sorted(2 * standbys, key=ordinal, reverse=True):
         try:
             logging.info("%s", post("switchover", {"leader": own_name(), "candidate": candidate}, timeout=120))
             return
         except UNAVAILABLE as error:
             logging.warning("cannot hand over to %s: %s", candidate, error)
-
-
-def set_up(event: list[str]) -> None:
-    """Create the application's role and database on the primary, and set its password"""
-    if "replica" in event:  # a callback gets the role
-        return
-    username = os.environ["USERNAME"]
-    name = os.environ["DATABASE"]
-    with cursor(options="-c synchronous_commit=local") as database:
-        if select_value(database, "SELECT pg_is_in_recovery()"):
-            return
-        database.execute("SELECT FROM pg_roles WHERE rolname = %s", [username])
-        verb = "ALTER" if database.rowcount else "CREATE"
-        verifier = encrypt_password(secret("password"), username, database, "scram-sha-256")  # type: ignore[no-untyped-call]
-        database.execute(sql.SQL(verb + " ROLE {} LOGIN PASSWORD %s").format(sql.Identifier(username)), [verifier])
-        database.execute("SELECT FROM pg_database WHERE datname = %s", [name])
-        if not database.rowcount:
-            database.execute(sql.SQL("CREATE DATABASE {} OWNER {}").format(sql.Identifier(name), sql.Identifier(username)))
-
-
-def has_missed_wal() -> bool:
-    """Reports whether this standby needs WAL that the primary has removed. It would wait for it for ever."""
-    listed = members()
-    primary = next((member for member in listed if member["role"] == "leader" and member["state"] == "running"), None)
-    if primary is None or primary["name"] == own_name():
-        return False
-    with cursor() as own:
-        position = select_value(own, "SELECT greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())")
-    with cursor(host=primary["host"], password=secret("superuser-password")) as database:
-        # A file's name is its timeline, followed by its position.
-        is_removed = select_value(
-            database,
-            "SELECT substr(pg_walfile_name(%s), 9) < min(substr(name, 9)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'",
-            position,
-        )
-        return bool(is_removed)

@@ -12,8 +12,9 @@ from typing import TypeVar, cast
 
 import psycopg2
 
-from . import etcd, patroni, status
-from .common import UNAVAILABLE, Failure, address, own_name, request
+from . import accounts, etcd, patroni, pgbackrest, recovery, settings, standby, status
+from .archiver import Archiver
+from .common import DATA, PGDATA, UNAVAILABLE, Failure, address, ordinal, own_name, request
 
 START_RETRY_SECONDS = 0.5
 REPAIR_SECONDS = 5
@@ -31,7 +32,8 @@ def survey() -> Survey:
         try:
             stored[name] = json.loads(request(f"http://{address(name)}:{status.PORT}/stored"))
         except UNAVAILABLE:
-            stored[name] = None
+            is_expected = not settings.load()["single"]
+            stored[name] = None if is_expected else status.Stored(etcd=False, database=False)
     return stored
 
 
@@ -50,6 +52,8 @@ def start_etcd() -> subprocess.Popen[bytes]:
     if etcd.has_data():
         return etcd.start([own_name()], "existing")
     others = survey()
+    if settings.load()["single"] and not with_database(others):
+        return etcd.start([own_name()], "new")
     if is_last_copy(others):
         logging.warning("the other volumes are empty: continuing with the data of this server")
         return etcd.start([own_name()], "new")
@@ -73,7 +77,8 @@ def require_responses(others: Survey) -> None:
 
 def may_create_database() -> bool:
     """Patroni asks only etcd whether a database exists, and a new etcd does not know of the last copy."""
-    if patroni.has_database() or not etcd.is_member():
+    is_creator = ordinal(own_name()) == 0 if settings.has_archive() else etcd.is_member()  # only one may restore
+    if patroni.has_database() or not is_creator:
         return False
     others = survey()
     if with_database(others):
@@ -84,7 +89,10 @@ def may_create_database() -> bool:
 
 class Server:
     def __init__(self) -> None:
-        self.status = status.Status()
+        self.archiver = Archiver()
+        self.status = status.Status(self.archiver)
+        self.progress = standby.Progress()
+        self.volume_size = shutil.disk_usage(DATA).total
         self.stopping = threading.Event()
         self.processes: list[subprocess.Popen[bytes]] = []  # in the order of their starts
 
@@ -106,21 +114,38 @@ class Server:
     def check_processes(self) -> None:
         for process in self.processes:
             if process.poll() is not None:
-                program = cast(list[str], process.args)[0]
+                program = "etcd" if cast(list[str], process.args)[0] == "etcd" else "Patroni"
                 raise Failure(f"{program} has exited with status {process.returncode}")
 
     def start(self) -> None:
         self.status.start()
         if etcd.is_member():
             self.processes.append(self.retry(start_etcd))
-            self.retry(self.publish_settings)
-        if patroni.PGDATA.exists() and not patroni.has_database():
+        self.retry(self.publish_settings)
+        if PGDATA.exists() and not patroni.has_database():
             self.retry(remove_partial_copy)
-        self.processes.append(patroni.start(self.retry(may_create_database)))
+        may_create = self.retry(may_create_database)
+        if settings.has_archive():
+            pgbackrest.configure()
+            may_create = may_create and not self.restore()
+        if settings.writes_archive():
+            self.archiver.start()
+        patroni.configure(may_create)
+        self.processes.append(patroni.start())
+
+    def restore(self) -> bool:
+        """A restore can take hours, so a request to stop interrupts it."""
+        handler = signal.signal(signal.SIGTERM, signal.default_int_handler)
+        try:
+            return recovery.create_database()
+        finally:
+            signal.signal(signal.SIGTERM, handler)
 
     def publish_settings(self) -> None:
         self.check_last_copy()
-        patroni.publish_settings()
+        accounts.publish()
+        if etcd.is_member() and not patroni.is_growing():
+            patroni.publish_settings()
 
     def check_last_copy(self) -> None:
         """The other members cannot rejoin an etcd that has lost its majority, so the next task creates a new one."""
@@ -130,14 +155,36 @@ class Server:
             raise SystemExit("postgres-ha: restarting, because this server has the last copy of the data")
 
     def repair(self) -> None:
-        if patroni.passes("primary") and etcd.is_member():
-            etcd.lead_elsewhere()
-        if status.is_ready():
+        self.follow_volume_size()
+        if patroni.passes("primary"):
+            self.repair_primary()
             return
-        self.check_last_copy()
-        if patroni.has_missed_wal():
-            logging.warning("copying the database again, because the primary no longer has the WAL that this standby needs")
-            patroni.post("reinitialize", {}, timeout=30)
+        if not status.is_ready():
+            self.check_last_copy()
+        self.progress.repair()
+        if standby.is_streaming():
+            standby.drop_former_slots()
+            if patroni.is_growing():
+                patroni.publish_settings()
+
+    def repair_primary(self) -> None:
+        if settings.writes_archive():
+            self.archiver.switch_wal()
+        if settings.load()["single"]:
+            self.check_last_copy()
+        elif etcd.is_member():
+            etcd.lead_elsewhere()
+        accounts.apply()
+
+    def follow_volume_size(self) -> None:
+        size = shutil.disk_usage(DATA).total
+        if size == self.volume_size:
+            return
+        if settings.has_archive():
+            pgbackrest.configure()
+        patroni.configure()
+        patroni.post("reload", {}, timeout=10)
+        self.volume_size = size
 
     def run(self) -> None:
         self.start()
@@ -159,11 +206,11 @@ class Server:
 
 def remove_partial_copy() -> None:
     """Patroni does not start on what an interrupted pg_basebackup has left."""
-    if not os.listdir(patroni.PGDATA):
+    if not os.listdir(PGDATA):
         return
     if not with_database(survey()):
-        raise Failure(f"waiting for a server with a database, because {patroni.PGDATA} is incomplete")
-    shutil.rmtree(patroni.PGDATA)
+        raise Failure(f"waiting for a server with a database, because {PGDATA} is incomplete")
+    shutil.rmtree(PGDATA)
 
 
 def serve() -> None:

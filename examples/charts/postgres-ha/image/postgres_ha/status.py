@@ -1,15 +1,20 @@
 """The HTTP server for the proxies, the readiness probe and the other servers."""
 
+import contextlib
 import http
 import http.server
 import json
+import os
+import shutil
+import socket
 import threading
 import time
 import urllib.error
 from typing import TypedDict
 
-from . import etcd, patroni
-from .common import UNAVAILABLE, request
+from . import etcd, patroni, recovery
+from .archiver import Archiver
+from .common import DATA, UNAVAILABLE, own_name, request
 
 PORT = 8009
 POLL_SECONDS = 0.25
@@ -23,6 +28,29 @@ class Stored(TypedDict):
     database: bool
 
 
+class Report(TypedDict):
+    """What the jobs and a restore need to know about a server."""
+
+    name: str
+    primary: bool
+    free: int  # bytes on its volume
+    problem: str  # of its archiving
+    origin: recovery.Origin | None
+
+
+def reports() -> list[Report]:
+    """Returns the reports of the servers that respond."""
+    try:
+        _, _, hosts = socket.gethostbyname_ex(os.environ["PEERS"])
+    except socket.gaierror:
+        return []
+    received = []
+    for host in hosts:
+        with contextlib.suppress(*UNAVAILABLE):
+            received.append(json.loads(request(f"http://{host}:{PORT}/report", timeout=10)))
+    return [report for report in received if "name" in report]  # chart 1.0.0 responds with other fields
+
+
 def is_ready() -> bool:
     """Reports whether another server may be stopped."""
     return patroni.passes("readiness") and patroni.passes("read-only-quorum")
@@ -33,8 +61,9 @@ class Status(http.server.ThreadingHTTPServer):
 
     request_queue_size = 1024
 
-    def __init__(self) -> None:
+    def __init__(self, archiver: Archiver) -> None:
         super().__init__(("", PORT), Handler)
+        self.archiver = archiver
         self.is_handing_over = False
         self.role = (False, 0.0)  # whether this is the primary, and when Patroni was asked
 
@@ -66,6 +95,15 @@ class Status(http.server.ThreadingHTTPServer):
             return http.HTTPStatus.SERVICE_UNAVAILABLE
         return http.HTTPStatus.OK if is_primary else http.HTTPStatus.NOT_FOUND
 
+    def report(self) -> Report:
+        return Report(
+            name=own_name(),
+            primary=self.primary_status() == http.HTTPStatus.OK,
+            free=shutil.disk_usage(DATA).free,
+            problem=self.archiver.problem(),
+            origin=recovery.origin(),
+        )
+
     def handle_error(self, *_: object) -> None:
         """Proxies reset their connections once they have the status."""
 
@@ -78,12 +116,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.respond(self.server.primary_status())
         elif self.path == "/ready":
             self.respond(http.HTTPStatus.OK if is_ready() else http.HTTPStatus.SERVICE_UNAVAILABLE)
+        elif self.path == "/report":
+            self.respond(http.HTTPStatus.OK, json.dumps(self.server.report()))
         else:
             self.respond(http.HTTPStatus.OK, json.dumps(Stored(etcd=etcd.has_data(), database=patroni.has_database())))
 
     def respond(self, status: http.HTTPStatus, body: str = "") -> None:
         self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
+        if self.server.primary_status() == http.HTTPStatus.OK:
+            self.send_header("Shoal-Update-Order", "last")  # so that an update hands over only once
         self.end_headers()
         self.wfile.write(body.encode())
 

@@ -1,0 +1,86 @@
+"""pgBackRest's configuration, and the calls of it."""
+
+import re
+import shutil
+import subprocess
+import urllib.parse
+
+from . import settings
+from .common import DATA, RUN, Failure, secret, write_private
+
+VOLUME = "/archive"
+
+
+def location() -> urllib.parse.SplitResult:
+    """Accepts the form that "shoal volume repository create" takes."""
+    return urllib.parse.urlsplit("//" + settings.load()["archive"]["url"].removeprefix("s3:").removeprefix("https://"))
+
+
+def repository_path(name: str) -> str:
+    if settings.load()["archive"]["volume"]:
+        return f"{VOLUME}/{name}"
+    _, *directories = filter(None, location().path.split("/"))
+    return "/".join(["", *directories, name])
+
+
+def credential(name: str) -> str:
+    match = re.search(rf"""^\ufeff?\s*(?:export\s+)?{name}\s*=[ \t]*["']?([^"'\s]+)""", secret("archive-credentials"), re.MULTILINE)
+    if match is None:
+        raise Failure(f"the secret that archive.credentialsSecret names needs a line {name}=VALUE")
+    return match[1]
+
+
+def s3_options() -> dict[str, object]:
+    archive = settings.load()["archive"]
+    options: dict[str, object] = {
+        "repo1-type": "s3",
+        "repo1-s3-endpoint": location().netloc,
+        "repo1-s3-bucket": location().path.split("/")[1],
+        "repo1-s3-uri-style": "path",
+        "repo1-s3-region": archive["region"],
+        "repo1-s3-key": credential("AWS_ACCESS_KEY_ID"),
+        "repo1-s3-key-secret": credential("AWS_SECRET_ACCESS_KEY"),
+    }
+    if archive["ca"]:
+        write_private(RUN / "archive-ca.pem", archive["ca"])
+        options["repo1-storage-ca-file"] = RUN / "archive-ca.pem"
+    return options
+
+
+def configure() -> None:
+    archive = settings.load()["archive"]
+    password = secret("archive-password").strip()
+    if len(password.splitlines()) != 1:
+        raise Failure("the secret that archive.passwordSecret names must be one line of text")
+    options: dict[str, object] = {
+        "repo1-path": repository_path(archive["name"]),
+        "repo1-cipher-type": "aes-256-cbc",
+        "repo1-cipher-pass": password,
+        "repo1-retention-full-type": "time",
+        "repo1-retention-full": archive["keepDays"],
+        "repo1-bundle": "y",
+        "repo1-block": "y",
+        "compress-type": "zst",
+        "start-fast": "y",
+        "archive-mode-check": "n",  # which refuses "always"
+        "io-timeout": 20,
+        "lock-path": RUN,
+        "spool-path": RUN,
+        "log-level-file": "off",
+        "log-level-console": "off",
+        "log-level-stderr": "warn",
+    }
+    if DATA.exists():
+        # Beyond this, WAL is dropped, because a full volume would stop the database. The gap causes a new base backup.
+        options["archive-push-queue-max"] = shutil.disk_usage(DATA).total // 4
+    if archive["url"]:
+        options.update(s3_options())
+    options.update(archive["options"])
+    write_private(RUN / "pgbackrest.conf", "[global]\n" + "".join(f"{name}={value}\n" for name, value in options.items()))
+
+
+def run(*arguments: str) -> str:
+    result = subprocess.run(["pgbackrest", *arguments], capture_output=True, text=True, check=False)
+    if result.returncode != 0:
+        raise Failure(f"pgbackrest: {(result.stderr or result.stdout).strip()}")
+    return result.stdout

@@ -1,0 +1,120 @@
+"""Recovers the archive in a private server, which no client reaches and which writes to no archive."""
+
+import contextlib
+import json
+import logging
+import os
+import pathlib
+import shlex
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator
+from typing import TypedDict
+
+import psycopg2
+
+from . import archive, pgbackrest, settings
+from .common import DATA, PGDATA, Failure, cursor, format_time, parse_time, require_space, select_value
+
+# In the data directory, so that standbys get it with their copy.
+ORIGIN = "postgres-ha-origin.json"
+
+
+class Origin(TypedDict):
+    """How a database came from the archive."""
+
+    created: int
+    request: settings.Restore
+    result: str
+
+
+def origin() -> Origin | None:
+    file = PGDATA / ORIGIN
+    return json.loads(file.read_text()) if file.exists() else None
+
+
+def is_promoted(host: str) -> bool:
+    try:
+        with cursor(host) as database:
+            return not select_value(database, "SELECT pg_is_in_recovery()")
+    except psycopg2.OperationalError:
+        return False
+
+
+@contextlib.contextmanager
+def private_server(data: pathlib.Path, **parameters: str) -> Iterator[str]:
+    """Yields the directory of the server's socket once it accepts writes."""
+    with tempfile.TemporaryDirectory() as host, open(pathlib.Path(host, "log"), "a+", errors="replace") as log:
+        pathlib.Path(host, "hba").write_text("local all all trust\n")
+        parameters = {
+            "listen_addresses": "", "unix_socket_directories": host, "hba_file": f"{host}/hba", "ident_file": os.devnull,
+            "archive_mode": "off", "synchronous_standby_names": "", "logging_collector": "off", "shared_buffers": "128MB",
+            "statement_timeout": "0", "default_transaction_read_only": "off",
+            # A hot standby would pause where the origin has raised one of its limits.
+            "hot_standby": "off",
+            # Subscriptions would take changes from their publishers that the origin has not received.
+            "max_logical_replication_workers": "0",
+            **parameters,
+        }
+        options = [f"--{name}={value}" for name, value in parameters.items()]
+        process = subprocess.Popen(["setpriv", "--pdeathsig", "QUIT", "postgres", "-D", data, *options], stdout=log, stderr=log)
+        try:
+            while not is_promoted(host):
+                if process.poll() is not None:
+                    log.seek(0)
+                    lines = [line for line in log if "not accepting connections" not in line and "Hot standby mode" not in line]
+                    raise Failure("PostgreSQL has stopped:\n" + "".join(lines[-12:]).rstrip())
+                time.sleep(0.5)
+            yield host
+        finally:
+            process.send_signal(signal.SIGINT)
+            process.wait()
+
+
+@contextlib.contextmanager
+def recovered(data: pathlib.Path, chosen: archive.Range, when: str) -> Iterator[tuple[str, str]]:
+    """Yields the socket's directory, and a description of the state that was reached."""
+    shutil.rmtree(data, ignore_errors=True)
+    require_space(f"the volume at {data.parent}", shutil.disk_usage(data.parent).free, chosen.backup["info"]["size"])
+    logging.info("fetching the base backup of %s, and the WAL after it", format_time(chosen.start))
+    options = [*chosen.stanza.options(), f"--pg1-path={data}"]
+    data.mkdir(mode=0o700)
+    pgbackrest.run(*options, "restore", f"--set={chosen.backup['label']}", "--type=none", f"--tablespace-map-all={data}/tablespaces")
+    (data / "recovery.signal").touch()
+    # PostgreSQL takes any exit status up to 125 for the end of the archive, but only 1 means that.
+    fetch = shlex.join(["pgbackrest", *options, "archive-get"]).replace("%", "%%") + " %f %p || exit $(($? == 1 ? 1 : 255))"
+    if when != archive.LATEST:
+        # PostgreSQL refuses a target that precedes the empty ones in Patroni's file, as an option would. Patroni rewrites the file.
+        with open(data / "postgresql.conf", "a") as file:
+            file.write(f"recovery_target_time = '{format_time(parse_time(when), 'microseconds').replace('Z', '+00')}'\n")
+    with private_server(data, restore_command=fetch, recovery_target_action="promote", recovery_target_timeline="latest") as host:
+        with cursor(host) as database:
+            last = select_value(database, "SELECT extract(epoch FROM pg_last_xact_replay_timestamp())::float8")
+        reached = last if isinstance(last, float) else chosen.start
+        yield host, f"{chosen.stanza} as of its commit at {format_time(reached, 'milliseconds')}"
+
+
+def create_database() -> bool:
+    """Fills the empty data directory from the archive, and reports whether there was anything to restore."""
+    request = settings.load()["restore"]
+    own = [stanza for stanza in archive.read() if stanza.release_id() == settings.load()["id"]]
+    if own:  # this release has lost all its volumes
+        when = archive.LATEST
+        chosen = archive.choose_latest(own)
+    elif request["time"]:
+        when = request["time"]
+        chosen = archive.choose(request["source"], when)
+    else:
+        return False
+    incomplete = DATA / "restoring"
+    with recovered(incomplete, chosen, when) as (host, result):
+        with cursor(host) as database:
+            database.execute("UPDATE pg_subscription SET subenabled = false")
+    (incomplete / ORIGIN).write_text(json.dumps(Origin(created=int(time.time()), request=request, result=result)))
+    subprocess.run(["sync", "--file-system", incomplete], check=True)
+    incomplete.rename(PGDATA)
+    logging.info("restored %s", result)
+    return True
