@@ -3,12 +3,15 @@
 package guide
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/johannesboyne/gofakes3"
 
 	"shoal/integration/harness"
 	"shoal/integration/lab/debian"
@@ -35,7 +38,7 @@ func TestGuides(t *testing.T) {
 
 	t.Run("CI", func(t *testing.T) { NewReader(t, s).Follow(t, "docs/guides/ci.md") })
 	t.Run("Helm", func(t *testing.T) { NewReader(t, s).Follow(t, "docs/guides/helm.md") })
-	url, _ := s.StartS3(t) // it must outlast the guide that stores the repository
+	url, bucket := s.StartS3(t) // it must outlast the guide that stores the repository
 	t.Run("PostgresAndHosts", func(t *testing.T) {
 		tiertest.FullOnly(t)
 		r := NewReader(t, s)
@@ -54,6 +57,10 @@ func TestGuides(t *testing.T) {
 		harness.Available(t, err)
 		harness.EngineDocker(t, first, "import", filepath.Join(base, "rootfs.tar"), "debian:13-slim")
 		r := NewReader(t, s)
+		secureURL, caFile := s.ServeTLS(t, gofakes3.New(bucket).Server())
+		ca, err := os.ReadFile(caFile)
+		harness.Must(t, err)
+		r.Replace["s3.example.com/backups/postgres"] = fmt.Sprintf("%s/backups/postgres\n  ca: %q", secureURL, ca)
 		r.Setup["h1#"] = "export DOCKER_BUILDKIT=0 DOCKER_HOST=unix://" + first.DockerSocket() + " SHOAL_HOST=unix://" + first.ShoalSocket() + "\n"
 		r.Follow(t, "docs/guides/postgres-ha.md")
 	})

@@ -65,7 +65,7 @@ func (s *Site) ServeTLS(t testing.TB, handler http.Handler) (url, caFile string)
 	server := &httptest.Server{Listener: s.listenOnGateway(t), Config: &http.Server{Handler: handler, ReadHeaderTimeout: time.Minute}}
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
 	server.StartTLS()
-	t.Cleanup(server.Close)
+	t.Cleanup(func() { _ = server.Config.Close() }) // Server.Close would wait for the requests of hosts that are off
 	return server.URL, caFile
 }
 

@@ -5,6 +5,7 @@ package observer
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -20,39 +21,71 @@ const (
 	backupService = "db_postgres-ha-backup"
 )
 
-// replicated is the chart postgres-ha on three hosts, with a client on each.
+// replicated is the chart postgres-ha, with a client on each host.
 type replicated struct {
 	*harness.Site
 	bundle   string
+	bucket   *bucket
+	archive  []string // the flags that set the archive's values
 	writers  map[*lab.Host]*rowWriter
 	upgrades int
 }
 
-// newReplicated builds the chart's Dockerfile on h1, and installs it as one does without a registry.
-func newReplicated(t testing.TB) *replicated {
+// prepareReplicated builds the chart's Dockerfile on h1, and bundles it as one does without a registry.
+func prepareReplicated(t testing.TB, hosts int, b *bucket) *replicated {
 	t.Helper()
 	base, err := debian.Patroni().Install(t.Context())
 	harness.Available(t, err)
 	chart, err := filepath.Abs(replicatedChart)
 	harness.Must(t, err)
 	r := &replicated{
-		Site:    harness.FormSite(t, hostCount, hostCount, lab.HostConfig{Engine: "newest"}),
+		Site:    harness.FormSite(t, hosts, hosts, lab.HostConfig{Engine: "newest"}),
 		bundle:  filepath.Join(t.TempDir(), "postgres-ha.bundle"),
+		bucket:  b,
 		writers: map[*lab.Host]*rowWriter{},
 	}
-	harness.Available(t, r.LoadDebianImages(t.Context(), debian.PostgreSQL()))
 	createRepository(t, r.Site)
+	r.archive = b.serve(t, r.Site)
 	h1 := r.Host(1)
 	harness.EngineDocker(t, h1, "import", filepath.Join(base, "rootfs.tar"), "debian:13-slim")
-	harness.OnHost(t, h1, "DOCKER_BUILDKIT=0 docker -H unix://%s build -t postgres-ha:1.0.0 %s/image", h1.DockerSocket(), chart)
+	harness.OnHost(t, h1, "DOCKER_BUILDKIT=0 docker -H unix://%s build -t postgres-ha:1.1.0 %s/image", h1.DockerSocket(), chart)
 	r.shoal(t, "app", "bundle", chart, "-o", r.bundle)
-	r.shoal(t, "app", "install", "db", r.bundle, "--set", fmt.Sprint("proxy.port=", databasePort), "--set", "backup.repository=offsite")
+	return r
+}
+
+// newReplicated installs three servers.
+func newReplicated(t testing.TB, b *bucket) *replicated {
+	t.Helper()
+	r := prepareReplicated(t, hostCount, b)
+	r.install(t, "db", "--set", fmt.Sprint("proxy.port=", databasePort), "--set", "backup.repository=offsite,parameters.wal_level=logical,slots={kept}")
+	r.startWriters(t)
+	r.awaitBaseBackup(t, 1)
+	return r
+}
+
+func (r *replicated) install(t testing.TB, release string, flags ...string) {
+	t.Helper()
+	r.shoal(t, slices.Concat([]string{"app", "install", release, r.bundle}, r.archive, flags)...)
+}
+
+func (r *replicated) startWriters(t testing.TB) {
+	t.Helper()
+	harness.Available(t, r.LoadDebianImages(t.Context(), debian.PostgreSQL()))
 	password := r.shoal(t, "exec", serverService+".1", "cat", "/run/secrets/password")
 	for _, h := range r.Hosts() {
 		r.writers[h] = startRowWriter(t, h, databasePort, "PGUSER=app", "PGPASSWORD="+strings.TrimSpace(password))
 	}
 	r.check(t, r.Hosts()...)
-	return r
+}
+
+// query runs statements in the application's database, as the superuser.
+func (r *replicated) query(t testing.TB, statements ...string) string {
+	t.Helper()
+	args := []string{"exec", backupService, "psql", "-qAt", "--set", "ON_ERROR_STOP=1", "app"}
+	for _, statement := range statements {
+		args = append(args, "-c", statement)
+	}
+	return strings.TrimSpace(r.shoal(t, args...))
 }
 
 func (r *replicated) shoal(t testing.TB, args ...string) string {

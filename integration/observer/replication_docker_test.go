@@ -73,10 +73,17 @@ func bootWithWriter(t testing.TB, r *replicated, h *lab.Host) {
 	harness.EngineDocker(t, h, "start", r.writers[h].container)
 }
 
+// upgradeReplicated changes a parameter and the servers' passwords. The primary must hand over once.
 func upgradeReplicated(t testing.TB, r *replicated, _ *lab.Host) {
 	t.Helper()
+	const timeline = "SELECT ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int"
+	want := r.query(t, timeline+" + 1")
 	r.upgrades++
-	r.shoal(t, "app", "upgrade", "db", r.bundle, "--reuse-values", "--set", fmt.Sprint("parameters.max_connections=", 100+r.upgrades))
+	values := "parameters.max_connections=%d,passwords.superuser=super:%[1]d,passwords.replication=réplication %[1]d,passwords.api=api-%[1]d"
+	r.shoal(t, "app", "upgrade", "db", r.bundle, "--reuse-values", "--set", fmt.Sprintf(values, 100+r.upgrades))
+	if got := r.query(t, timeline); got != want {
+		t.Errorf("the upgrade has led to timeline %s instead of %s", got, want)
+	}
 }
 
 func checkParameter(t testing.TB, r *replicated, _ *lab.Host) {
@@ -90,30 +97,80 @@ func checkParameter(t testing.TB, r *replicated, _ *lab.Host) {
 
 func TestReplicatedDatabaseLosesNoCommit(t *testing.T) {
 	t.Parallel()
-	r := newReplicated(t)
+	b := newBucket(t)
+	var rows []string
+	t.Run("ThreeHosts", func(t *testing.T) {
+		r := newReplicated(t, b)
+		exercise(t, r)
+		if !t.Failed() {
+			rows = loseAllHosts(t, r)
+		}
+	})
+	if len(rows) > 0 {
+		t.Run("NewHost", func(t *testing.T) { restoreOnNewHost(t, b, rows) })
+	}
+}
+
+func exercise(t *testing.T, r *replicated) {
 	step := func(name string, do func(*testing.T, *replicated)) {
 		if !t.Failed() {
 			t.Run(name, func(t *testing.T) { do(t, r) })
 		}
 	}
+	step("Decisions", checkDecisions)
+	createFailoverSlot(t, r)
 	for _, d := range disruptions() {
 		if d.isInShortRun || tiertest.Full() {
-			step(d.name, func(t *testing.T, r *replicated) { t.Log("writes resumed after", d.run(t, r)) })
+			step(d.name, func(t *testing.T, r *replicated) {
+				t.Log("writes resumed after", d.run(t, r))
+				r.awaitSlots(t)
+			})
 		}
 	}
-	step("Restore", restoreDump)
+	step("Slots", checkSlots)
+	step("FailingArchive", failArchive)
+	step("DroppedTable", restoreDroppedTable)
+	step("Dump", restoreDump)
 	if tiertest.Full() {
 		step("BadParameter", refuseBadParameter)
 		step("PowerCut", cutAllPower)
 		step("MissedWAL", missWAL)
 		step("LostVolume", func(t *testing.T, r *replicated) { loseVolumes(t, r, r.awaitPrimary(t)) })
 		step("TwoLostVolumes", func(t *testing.T, r *replicated) { loseVolumes(t, r, harness.Others(r.Hosts(), r.awaitPrimary(t))...) })
+		step("AllLostVolumes", loseAllVolumes)
 	}
+}
+
+// createFailoverSlot returns once both standbys have the slot.
+func createFailoverSlot(t *testing.T, r *replicated) {
+	t.Helper()
+	r.query(t, "SELECT pg_create_logical_replication_slot('changes', 'test_decoding', failover => true)")
+	r.awaitSlots(t)
+}
+
+// awaitSlots consumes changes, because a standby copies a slot only at a position that it has not passed.
+func (r *replicated) awaitSlots(t testing.TB) {
+	t.Helper()
+	for _, h := range r.Hosts() {
+		harness.WaitFor(t, "the slots on "+h.Name, func() (string, bool) {
+			r.query(t, "SELECT pg_log_standby_snapshot()", "SELECT count(*) FROM pg_logical_slot_get_changes('changes', NULL, NULL)")
+			_, _ = r.sql(t, h, "SELECT pg_reload_conf()") // wakes the process that copies slots
+			slots, err := r.sql(t, h, `SELECT string_agg(slot_name, ' ' ORDER BY slot_name) FROM pg_replication_slots
+				WHERE slot_name = 'kept' OR failover AND NOT temporary AND (synced OR NOT pg_is_in_recovery())`)
+			return fmt.Sprint(slots, err), slots == "changes kept"
+		})
+	}
+}
+
+func checkSlots(t *testing.T, r *replicated) {
+	r.awaitWrites(t, r.Hosts()[:1])
+	harness.Contains(t, r.query(t, "SELECT data FROM pg_logical_slot_get_changes('changes', NULL, NULL)"), "table public.ledger: INSERT")
+	r.query(t, "SELECT pg_drop_replication_slot('changes')")
 }
 
 // BenchmarkReplicatedDatabase reports the longest time in which a client on another host than the primary's could not write.
 func BenchmarkReplicatedDatabase(b *testing.B) {
-	r := newReplicated(b)
+	r := newReplicated(b, newBucket(b))
 	for _, d := range disruptions() {
 		b.Run(d.name, func(b *testing.B) {
 			var gaps []time.Duration
@@ -125,29 +182,6 @@ func BenchmarkReplicatedDatabase(b *testing.B) {
 			b.ReportMetric(0, "ns/op")
 		})
 	}
-}
-
-// restoreDump follows the manual after a table was dropped.
-func restoreDump(t *testing.T, r *replicated) {
-	counts := map[*lab.Host]int{}
-	for h, w := range r.writers {
-		counts[h] = w.count(t)
-	}
-	harness.WaitFor(t, "a backup", func() (string, bool) {
-		out, err := r.Host(1).Shoal(t.Context(), "volume", "backup", backupService, "--repo", "offsite")
-		return fmt.Sprint(out, err), err == nil
-	})
-	r.shoal(t, "volume", "verify", backupService)
-	harness.Contains(t, r.shoal(t, "volume", "backups", backupService, "--repo", "offsite"), "command passed")
-	r.shoal(t, "exec", backupService, "sh", "-c", "rm -r /backup/dump")
-	r.shoal(t, "exec", backupService, "psql", "app", "-c", "DROP TABLE ledger")
-
-	r.shoal(t, "volume", "restore", backupService, "--repo", "offsite")
-	for h, w := range r.writers {
-		w.forgetAfter(t, counts[h])
-	}
-	harness.Contains(t, r.shoal(t, "exec", backupService, "postgres-ha", "restore"), "restored database app", "app_before_")
-	r.check(t, r.Hosts()...)
 }
 
 func refuseBadParameter(t *testing.T, r *replicated) {
@@ -175,23 +209,44 @@ func cutAllPower(t *testing.T, r *replicated) {
 	r.check(t, r.Hosts()...)
 }
 
-// missWAL keeps a standby away until the primary has removed the WAL that it needs.
+// missWAL keeps a standby, and then a primary, away until the WAL that it needs is removed.
 func missWAL(t *testing.T, r *replicated) {
 	r.shoal(t, "app", "upgrade", "db", r.bundle, "--reuse-values", "--set", "parameters.max_slot_wal_keep_size=16MB,parameters.wal_keep_size=16MB")
 	primary := r.awaitPrimary(t)
 	standby := harness.Others(r.Hosts(), primary)[0]
 	r.shoal(t, "node", "drain", "--wait", standby.Name)
-	harness.WaitFor(t, "a replication slot without its WAL", func() (string, bool) {
+	r.removeWAL(t, primary)
+	r.shoal(t, "node", "activate", standby.Name)
+	primary = r.awaitPrimary(t)
+	r.check(t, r.Hosts()...)
+
+	others := harness.Others(r.Hosts(), primary)
+	harness.Must(t, primary.PowerOff())
+	r.awaitWrites(t, others)
+	for _, h := range others {
+		if isStandby, _ := r.sql(t, h, "SELECT pg_is_in_recovery()"); isStandby == "f" {
+			r.removeWAL(t, h)
+		}
+	}
+	bootWithWriter(t, r, primary)
+	r.AwaitReady(t, others[0], hostCount)
+	r.awaitPrimary(t)
+	r.check(t, r.Hosts()...)
+}
+
+// removeWAL returns once the primary has none of the WAL that it has written so far.
+func (r *replicated) removeWAL(t testing.TB, primary *lab.Host) {
+	t.Helper()
+	current, err := r.sql(t, primary, "SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 9)")
+	harness.Must(t, err)
+	harness.WaitFor(t, "the removal of WAL", func() (string, bool) {
 		for _, statement := range []string{"SELECT pg_switch_wal()", "CHECKPOINT"} {
 			_, err := r.sql(t, primary, statement)
 			harness.Must(t, err)
 		}
-		states, err := r.sql(t, primary, "SELECT wal_status FROM pg_replication_slots")
-		return fmt.Sprint(states, err), strings.Contains(states, "lost")
+		oldest, err := r.sql(t, primary, "SELECT min(substr(name, 9)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'")
+		return fmt.Sprint(oldest, err), err == nil && oldest > current
 	})
-	r.shoal(t, "node", "activate", standby.Name)
-	r.awaitPrimary(t)
-	r.check(t, r.Hosts()...)
 }
 
 // loseVolumes gives the servers of some hosts empty volumes, as after the replacement of those hosts.

@@ -55,6 +55,9 @@ func startRowWriter(t testing.TB, h *lab.Host, port int, variables ...string) *r
 	}
 	harness.EngineDocker(t, h, append(args, "lab/postgres:debian", "sh", "-c", writeRows)...)
 	t.Cleanup(func() {
+		if !h.On() {
+			return
+		}
 		if _, err := h.Docker(context.WithoutCancel(t.Context()), "rm", "--force", w.container); err != nil {
 			t.Error(err)
 		}
@@ -80,6 +83,12 @@ func (w *rowWriter) count(t testing.TB) int {
 	count, err := strconv.Atoi(strings.TrimSpace(harness.EngineDocker(t, w.host, "exec", w.container, "sh", "-c", "wc -l </tmp/acked")))
 	harness.Must(t, err)
 	return count
+}
+
+// acknowledged returns the IDs of those rows.
+func (w *rowWriter) acknowledged(t testing.TB) []string {
+	t.Helper()
+	return strings.Fields(harness.EngineDocker(t, w.host, "exec", w.container, "cat", "/tmp/acked"))
 }
 
 // longestGap returns the longest time without an acknowledged row since there were count of them.

@@ -26,7 +26,7 @@
 {{- fail "replicas cannot be lowered to 1, because the first server may lack the last commits: restore into a new release with one server" }}
 {{- end }}
 {{- if and $restore.time $hasServers (ne (toJson $restore) (toJson $deployed.restore)) }}
-{{- fail (printf "restore.time only fills a new release. To replace this one's data, run: shoal exec %s_%s-backup postgres-ha restore --time %s" .Release.Name $name (squote $restore.time)) }}
+{{- fail (printf "restore.time only fills a new release. To replace this one's data, run: shoal run %s_%s-backup postgres-ha restore --time %s" .Release.Name $name (squote $restore.time)) }}
 {{- end }}
 {{- $restore = $deployed.restore | default $restore }}
 {{- end }}

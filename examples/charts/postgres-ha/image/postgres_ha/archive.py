@@ -188,4 +188,5 @@ def choose(source: str, when: str) -> Range:
 
 def show() -> None:
     """List the times that the archive can restore"""
+    pgbackrest.configure()
     print(describe(require("")))

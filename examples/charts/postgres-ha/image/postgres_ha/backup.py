@@ -2,6 +2,7 @@
 
 import contextlib
 import fcntl
+import logging
 import os
 import pathlib
 import re
@@ -36,21 +37,32 @@ def dsn(host: str | None, name: str = "postgres") -> str:
     return connection
 
 
-def idle() -> None:
-    """Configure the clients of the backup service, and wait"""
+def configure_clients() -> None:
     password = re.sub(r"([:\\])", r"\\\1", secret("superuser-password"))
     write_private(RUN / "pgpass", f"*:*:*:postgres:{password}\n")
     if settings.has_archive():
         pgbackrest.configure()
+
+
+def idle() -> None:
+    """Configure the clients of the backup service, and wait"""
+    configure_clients()
     os.execvp("sleep", ["sleep", "infinity"])
 
 
 @contextlib.contextmanager
 def exclusive() -> Iterator[None]:
-    """Keeps dumps and restores apart."""
-    with open(pathlib.Path(tempfile.gettempdir(), "postgres-ha.lock"), "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    """Keeps dumps and restores apart, also those of "shoal run" in other containers."""
+    lock = os.open(VOLUME, os.O_RDONLY)
+    try:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            logging.info("waiting for another dump or restore")
+            fcntl.flock(lock, fcntl.LOCK_EX)
         yield
+    finally:
+        os.close(lock)
 
 
 def remove_leftovers() -> None:

@@ -20,6 +20,9 @@ RUN = pathlib.Path("/run/postgresql")  # in memory
 # The errors of a request to a server that is down or not ready.
 UNAVAILABLE = (OSError, http.client.HTTPException)
 
+# A prefix for programs that must not outlive a restore that is killed, because the next one uses the same directory.
+UNTIL_PARENT_ENDS = ["setpriv", "--pdeathsig", "INT"]
+
 
 class Failure(Exception):
     """An error whose text tells the user what to do."""

@@ -191,8 +191,8 @@ def post(path: str, body: object, timeout: float) -> str:
     return request(f"{URL}/{path}", body, {"Authorization": f"Basic {credentials}"}, timeout).decode()
 
 
-def hand_over(refuse_clients: Callable[[], None]) -> None:
-    """Makes a standby the primary. An update replaces the primary last, so the standbys already have it."""
+def hand_over(refuse_clients: Callable[[], None], slots: dict[str, int]) -> None:
+    """Makes the standby with the most failover slots the primary."""
     standbys = [member["name"] for member in members() if member.get("state") == "streaming"]
     if not standbys:
         return
@@ -200,7 +200,7 @@ def hand_over(refuse_clients: Callable[[], None]) -> None:
         database.execute("CHECKPOINT")  # shortens the one during which no server accepts writes
     refuse_clients()
     # Patroni's first request to a standby can use a connection to its former task, and then refuses it.
-    for candidate in sorted(2 * standbys, key=ordinal, reverse=True):
+    for candidate in sorted(2 * standbys, key=lambda name: (slots.get(name, 0), ordinal(name)), reverse=True):
         try:
             logging.info("%s", post("switchover", {"leader": own_name(), "candidate": candidate}, timeout=120))
             return

@@ -6,7 +6,7 @@ import subprocess
 import urllib.parse
 
 from . import settings
-from .common import DATA, RUN, Failure, secret, write_private
+from .common import DATA, RUN, UNTIL_PARENT_ENDS, Failure, secret, write_private
 
 VOLUME = "/archive"
 
@@ -48,6 +48,8 @@ def s3_options() -> dict[str, object]:
 
 
 def configure() -> None:
+    if not settings.has_archive():
+        raise Failure("this release has no archive: set the chart's value archive.url or archive.volume")
     archive = settings.load()["archive"]
     password = secret("archive-password").strip()
     if len(password.splitlines()) != 1:
@@ -80,7 +82,7 @@ def configure() -> None:
 
 
 def run(*arguments: str) -> str:
-    result = subprocess.run(["pgbackrest", *arguments], capture_output=True, text=True, check=False)
+    result = subprocess.run([*UNTIL_PARENT_ENDS, "pgbackrest", *arguments], capture_output=True, text=True, check=False)
     if result.returncode != 0:
         raise Failure(f"pgbackrest: {(result.stderr or result.stdout).strip()}")
     return result.stdout

@@ -17,7 +17,7 @@ from typing import TypedDict
 import psycopg2
 
 from . import archive, pgbackrest, settings
-from .common import DATA, PGDATA, Failure, cursor, format_time, parse_time, require_space, select_value
+from .common import DATA, PGDATA, UNTIL_PARENT_ENDS, Failure, cursor, format_time, parse_time, require_space, select_value
 
 # In the data directory, so that standbys get it with their copy.
 ORIGIN = "postgres-ha-origin.json"
@@ -60,7 +60,7 @@ def private_server(data: pathlib.Path, **parameters: str) -> Iterator[str]:
             **parameters,
         }
         options = [f"--{name}={value}" for name, value in parameters.items()]
-        process = subprocess.Popen(["setpriv", "--pdeathsig", "QUIT", "postgres", "-D", data, *options], stdout=log, stderr=log)
+        process = subprocess.Popen([*UNTIL_PARENT_ENDS, "postgres", "-D", data, *options], stdout=log, stderr=log)
         try:
             while not is_promoted(host):
                 if process.poll() is not None:

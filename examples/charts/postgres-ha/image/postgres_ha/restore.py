@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from psycopg2 import sql
 
-from . import archive, backup, recovery, settings, status
+from . import archive, backup, pgbackrest, recovery, status
 from .backup import dsn, run
 from .common import Failure, cursor, require_space, select_value
 
@@ -121,8 +121,7 @@ def earlier_state(when: str | None, source: str, wanted: list[str]) -> contextli
             raise Failure("--from needs --time")
         files = backup.dumped()
         return backup.loaded(data, {name: files[name] for name in select(list(files), wanted)})
-    if not settings.has_archive():
-        raise Failure("--time needs an archive: set the chart's value archive.url or archive.volume")
+    pgbackrest.configure()
     return recovery.recovered(data, archive.choose(source, when), when)
 
 
@@ -130,6 +129,7 @@ def restore(databases: list[str], when: str | None, source: str) -> None:
     """Replace databases with their state at a time, or with the dump that was fetched"""
     for number in signal.SIGTERM, signal.SIGHUP:
         signal.signal(number, signal.default_int_handler)
+    backup.configure_clients()
     with backup.exclusive():
         earlier = earlier_state(when, source, databases)
         backup.remove_leftovers()

@@ -5,6 +5,8 @@ import pathlib
 import re
 import time
 
+import psycopg2
+
 from . import patroni
 from .common import cursor, own_name, secret, select_value
 
@@ -57,6 +59,16 @@ class Progress:
 def is_streaming() -> bool:
     with cursor() as database:
         return bool(select_value(database, "SELECT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')"))
+
+
+def copied_slots() -> int:
+    """A copy is temporary, and ends with a promotion, until the slot's consumer has passed the position at which it was made."""
+    try:
+        with cursor() as database:
+            database.execute("SELECT FROM pg_replication_slots WHERE synced AND NOT temporary")
+            return database.rowcount
+    except psycopg2.OperationalError:
+        return 0
 
 
 def drop_former_slots() -> None:

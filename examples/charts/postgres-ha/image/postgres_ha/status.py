@@ -12,7 +12,7 @@ import time
 import urllib.error
 from typing import TypedDict
 
-from . import etcd, patroni, recovery
+from . import etcd, patroni, recovery, standby
 from .archiver import Archiver
 from .common import DATA, UNAVAILABLE, own_name, request
 
@@ -29,13 +29,14 @@ class Stored(TypedDict):
 
 
 class Report(TypedDict):
-    """What the jobs and a restore need to know about a server."""
+    """What the jobs, a restore and a hand-over need to know about a server."""
 
     name: str
     primary: bool
     free: int  # bytes on its volume
     problem: str  # of its archiving
     origin: recovery.Origin | None
+    slots: int  # the failover slots that it has copied
 
 
 def reports() -> list[Report]:
@@ -47,7 +48,7 @@ def reports() -> list[Report]:
     received = []
     for host in hosts:
         with contextlib.suppress(*UNAVAILABLE):
-            received.append(json.loads(request(f"http://{host}:{PORT}/report", timeout=10)))
+            received.append(json.loads(request(f"http://{host}:{PORT}/report", timeout=5)))
     return [report for report in received if "name" in report]  # chart 1.0.0 responds with other fields
 
 
@@ -102,6 +103,7 @@ class Status(http.server.ThreadingHTTPServer):
             free=shutil.disk_usage(DATA).free,
             problem=self.archiver.problem(),
             origin=recovery.origin(),
+            slots=standby.copied_slots(),
         )
 
     def handle_error(self, *_: object) -> None:

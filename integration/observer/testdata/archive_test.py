@@ -1,0 +1,94 @@
+"""Tests of the decisions in the image of the chart postgres-ha. They run in its backup service."""
+
+import json
+import unittest
+from unittest import mock
+
+from postgres_ha import archive, archiver, patroni, pgbackrest
+from postgres_ha.common import Failure, parse_time
+
+DAY = 86400
+
+
+def wal_name(number, timeline=1):
+    return f"{timeline:08X}{number // 256:08X}{number % 256:08X}"
+
+
+def backup(segment, time, kind="full"):
+    name = wal_name(segment)
+    return {"label": str(time), "type": kind, "timestamp": {"start": time, "stop": time}, "archive": {"start": name, "stop": name}}
+
+
+def stanza(backups, wal, name="1-id"):
+    return archive.Stanza("db", name, backups, wal)
+
+
+class Times(unittest.TestCase):
+    def test_forms(self):
+        for text in "1970-01-01T01:00:00Z", "1970-01-01 01:00", "1970-01-01 02:00:00+01", " 1970-01-01 01:00:00.000 UTC\n":
+            self.assertEqual(parse_time(text), 3600, text)
+
+    def test_a_gap_splits_the_range(self):
+        stanzas = [stanza([backup(255, 100), backup(259, 500)], {255: 101, 256: 205, 258: 405, 259: 501, 260: 605})]
+        for target, label in {100: None, 101: "100", 200: "100", 201: None, 400: None, 550: "500", 601: None}.items():
+            chosen = archive.choose_time(stanzas, target)
+            self.assertEqual(chosen and chosen.backup["label"], label, target)
+        self.assertEqual(len(archive.describe(stanzas).splitlines()), 2)
+
+    def test_the_newest_base_backup_is_used(self):
+        stanzas = [stanza([backup(1, 100), backup(2, 200)], {1: 101, 2: 201, 3: 305})]
+        self.assertEqual(archive.choose_time(stanzas, 250).backup["label"], "200")
+        self.assertEqual(len(archive.describe(stanzas).splitlines()), 1)
+
+    def test_latest_is_not_before_a_gap(self):
+        with self.assertRaisesRegex(Failure, "lacks WAL"):
+            archive.choose_latest([stanza([backup(1, 100)], {1: 101, 3: 305})])
+
+    def test_two_databases_of_one_name(self):
+        first = stanza([backup(1, 100)], {1: 101, 2: 305}, "1-id")
+        restored = stanza([backup(1, 200)], {1: 201, 2: 405}, "2-id")
+        other = stanza([backup(1, 500)], {1: 501}, "3-other")
+        self.assertIs(archive.choose_latest([restored, first]).stanza, restored)
+        self.assertIs(archive.choose_time([first, restored], 150).stanza, first)
+        with self.assertRaisesRegex(Failure, "(?s)db/1-id.*db/2-id"):
+            archive.choose_time([first, restored], 250)
+        with self.assertRaisesRegex(Failure, "several installations"):
+            archive.choose_latest([first, other])
+
+    def test_wal_of_an_abandoned_timeline_is_ignored(self):
+        files = {wal_name(1): 10, wal_name(2): 90, wal_name(3): 91, wal_name(2, timeline=2): 20}
+        listing = {f"17-1/x/{name}-{'a' * 40}.zst": {"time": time} for name, time in files.items()}
+        listing[f"17-1/x/{wal_name(4)}.partial-{'a' * 40}.zst"] = {"time": 92}
+        with mock.patch.object(pgbackrest, "run", return_value=json.dumps(listing)):
+            self.assertEqual(archive.read_wal(stanza([], {})), {1: 10, 2: 20})
+
+
+class Schedule(unittest.TestCase):
+    def test_due_backup(self):
+        three = 100 * DAY + 3 * 3600
+        one = [stanza([backup(1, three + 5)], {1: three + 6})]
+        for stanzas, now, kind in [
+            ([], three, "full"),
+            (one, three + DAY - 1, None),
+            (one, three + DAY, "diff"),
+            (one, three + 6 * DAY, "diff"),
+            (one, three + 7 * DAY, "full"),
+            ([stanza([backup(1, three + 5)], {1: three + 6, 3: three + 9})], three + 60, "diff"),
+        ]:
+            self.assertEqual(archiver.due_backup(stanzas, now), kind, now - three)
+
+
+class Configuration(unittest.TestCase):
+    def test_wal_follows_the_volume(self):
+        for megabytes, want in {320: "40MB", 700: "87MB", 100_000: "1024MB"}.items():
+            usage = mock.Mock(total=megabytes << 20)
+            with mock.patch("shutil.disk_usage", return_value=usage), mock.patch.dict("os.environ", PARAMETERS="{}"):
+                self.assertEqual(patroni.parameters()["max_wal_size"], want)
+
+    def test_credentials_as_people_save_them(self):
+        for text in "KEY=a/b+c", "\ufeffKEY=a/b+c\r\n", '# KEY=old\nexport KEY="a/b+c"\n', "OTHER_KEY=x\nKEY = 'a/b+c' \n":
+            with mock.patch.object(pgbackrest, "secret", return_value=text):
+                self.assertEqual(pgbackrest.credential("KEY"), "a/b+c", text)
+
+
+unittest.main()
