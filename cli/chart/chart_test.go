@@ -223,14 +223,14 @@ func TestReplicatedPostgres(t *testing.T) {
 	must(t, err)
 	equal(t, "passwords after an upgrade", second.Content.Spec.Secrets, first.Content.Spec.Secrets)
 	equal(t, "settings after an upgrade", second.Content.Spec.Configs, first.Content.Spec.Configs)
-	const archive = "archive.volume=v,archive.passwordSecret=p,"
+	const archive = "archive.volume=v,archive.passwordSecretName=p,"
 	for value, message := range map[string]string{"replicas=1": "cannot be lowered to 1", archive + "restore.time=latest": "postgres-ha restore --time"} {
 		options := chart.RenderOptions{Release: "r", Upgrade: true, Lookup: stored(&first.Content), Values: chart.ValueFlags{Set: []string{value}}}
 		_, err := chart.Render(t.Context(), c, options)
 		fails(t, err, message)
 	}
 	for value, field := range map[string]string{
-		"archive.url=s3:http://host/bucket": "url", "archive.url=s3:host/bucket": "archive.passwordSecret", "restore.time=latest": "needs an archive",
+		"archive.url=s3:http://host/bucket": "url", "archive.url=s3:host/bucket": "archive.passwordSecretName", "restore.time=latest": "needs an archive",
 		archive + "restore.from=db": "needs restore.time", archive + "archive.options.repo1-cipher-type=none": "repo1-cipher-type",
 		"replicas=2": "replicas", "parameters.synchronous_commit=off": `"synchronous_commit" is not allowed`, "parameters.FSYNC=off": "FSYNC",
 		"username=postgres": "username", "storage.on_node_loss=empty": "on_node_loss", "backups.keep=1": "backups",

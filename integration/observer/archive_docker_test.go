@@ -47,7 +47,7 @@ func (b *bucket) serve(t testing.TB, s *harness.Site) []string {
 		s3.ServeHTTP(w, r)
 	}))
 	return []string{
-		"--set", "archive.url=s3:" + url + "/backups/postgres,archive.passwordSecret=password,archive.credentialsSecret=keys",
+		"--set", "archive.url=s3:" + url + "/backups/postgres,archive.passwordSecretName=password,archive.credentialsSecretName=keys",
 		"--set-file", "archive.ca=" + caFile,
 	}
 }
@@ -93,7 +93,7 @@ func failArchive(t *testing.T, r *replicated) {
 	r.closeWALFile(t)
 	primary := r.awaitPrimary(t)
 	harness.WaitFor(t, "a failed check of the archive", func() (string, bool) {
-		_, _ = r.Exec(t, primary, serverService, "sh", "-c", "touch -d -5min /data/postgres/pg_wal/archive_status/*.ready")
+		_, _ = r.onServer(t, primary, "sh", "-c", "touch -d -5min /data/postgres/pg_wal/archive_status/*.ready")
 		out, code := harness.ExitCode(t, r.Host(1), "job", "run", "--wait", archiveJob)
 		return out, code != 0 && strings.Contains(out, "WAL files have waited") && strings.Contains(out, "the key has expired")
 	})
@@ -120,9 +120,9 @@ func failArchive(t *testing.T, r *replicated) {
 
 func (r *replicated) handOver(t testing.TB, primary *lab.Host) {
 	t.Helper()
-	candidate, err := r.Exec(t, harness.Others(r.Hosts(), primary)[0], serverService, "uname", "-n")
+	candidate, err := r.onServer(t, harness.Others(r.Hosts(), primary)[0], "uname", "-n")
 	harness.Must(t, err)
-	out, err := r.Exec(t, primary, serverService, "patronictl", "switchover", "--force", "--candidate", strings.TrimSpace(candidate))
+	out, err := r.onServer(t, primary, "patronictl", "switchover", "--force", "--candidate", candidate)
 	harness.Must(t, err)
 	harness.Contains(t, out, "Successfully switched over")
 	r.awaitPrimary(t)

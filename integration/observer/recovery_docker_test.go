@@ -37,12 +37,9 @@ func restoreDroppedTable(t *testing.T, r *replicated) {
 	harness.Contains(t, out, "2020-01-01T00:00:00Z is outside the archive", stanzas[0]+": from 20")
 
 	r.closeWALFile(t)
-	out, code = harness.ExitCode(t, r.Host(1), append(install, "--set", "restore.time="+moment)...)
-	if code != 0 {
-		t.Fatal(out)
-	}
-	harness.Contains(t, out, "restored "+stanzas[0]+" as of its commit at "+moment[:len(time.DateOnly)])
 	shoal := harness.ShoalBin(t) + " -H unix://" + r.Host(1).ShoalSocket()
+	out = harness.OnHost(t, r.Host(1), "%s %s --set 'restore.time=%s' 2>&1", shoal, strings.Join(install, " "), moment)
+	harness.Contains(t, out, "restored "+stanzas[0]+" as of its commit at "+moment[:len(time.DateOnly)])
 	harness.OnHost(t, r.Host(1), "%s exec copy_postgres-ha-backup pg_dump --table ledger app | %[1]s exec -i %s psql -1 app", shoal, backupService)
 	r.check(t, r.Hosts()...)
 	r.shoal(t, "app", "uninstall", "copy")
@@ -201,7 +198,7 @@ func TestSingleDatabaseGrows(t *testing.T) {
 	harness.Must(t, os.Mkdir(share, 0o755))
 	r.shoal(t, "volume", "class", "create", "--driver", "shared", "--path", share, "nas")
 	r.shoal(t, "volume", "create", "--class", "nas", "--access", "many", "--owner", "5432:5432", "archive")
-	r.archive = []string{"--set", "archive.volume=archive,archive.passwordSecret=password"}
+	r.archive = []string{"--set", "archive.volume=archive,archive.passwordSecretName=password"}
 	r.install(t, "db", "--set", fmt.Sprint("replicas=1,proxy.port=", databasePort))
 	r.startWriters(t)
 	r.awaitBaseBackup(t, 1)

@@ -103,11 +103,16 @@ func (r *replicated) check(t testing.TB, hosts ...*lab.Host) {
 	}
 }
 
-// sql runs a statement on the server of a host, without shoal.
+// onServer runs a command in the server of a host, without shoal.
+func (r *replicated) onServer(t testing.TB, h *lab.Host, command ...string) (string, error) {
+	t.Helper()
+	out, err := h.Docker(t.Context(), append([]string{"exec", r.ContainerOf(t, h, serverService)}, command...)...)
+	return strings.TrimSpace(out), err
+}
+
 func (r *replicated) sql(t testing.TB, h *lab.Host, statement string) (string, error) {
 	t.Helper()
-	out, err := h.Docker(t.Context(), "exec", r.ContainerOf(t, h, serverService), "psql", "-qAtc", statement)
-	return strings.TrimSpace(out), err
+	return r.onServer(t, h, "psql", "-qAtc", statement)
 }
 
 // awaitPrimary waits until two standbys could acknowledge a commit, and returns the host of their primary.

@@ -40,8 +40,8 @@ archive:
   url: ""
   volume: ""
   # Existing secrets: the password that encrypts the archive, and for S3 the lines AWS_ACCESS_KEY_ID= and AWS_SECRET_ACCESS_KEY=.
-  passwordSecret: ""
-  credentialsSecret: ""
+  passwordSecretName: ""
+  credentialsSecretName: ""
   region: us-east-1
   # The certificate of a private authority that has signed the S3 server's.
   ca: ""

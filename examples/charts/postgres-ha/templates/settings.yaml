@@ -9,10 +9,10 @@
 {{- with .Values.archive }}
 {{- if and .url .volume }}
 {{- fail "archive.url and archive.volume exclude each other: remove one" }}
-{{- else if and (or .url .volume) (not .passwordSecret) }}
-{{- fail "archive.passwordSecret is required: name a secret with the password that encrypts the archive" }}
-{{- else if and .url (not .credentialsSecret) }}
-{{- fail "archive.credentialsSecret is required: name a secret with the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..." }}
+{{- else if and (or .url .volume) (not .passwordSecretName) }}
+{{- fail "archive.passwordSecretName is required: name a secret with the password that encrypts the archive" }}
+{{- else if and .url (not .credentialsSecretName) }}
+{{- fail "archive.credentialsSecretName is required: name a secret with the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..." }}
 {{- else if and $restore.time (not (or .url .volume)) }}
 {{- fail "restore.time needs an archive: set archive.url or archive.volume as the origin does" }}
 {{- else if and $restore.source (not $restore.time) }}
@@ -46,10 +46,10 @@ secrets:
   {{- end }}
   {{- with .Values.archive }}
   {{- if or .url .volume }}
-  {{ $name }}-archive-password: {external: true, name: {{ .passwordSecret | quote }}}
+  {{ $name }}-archive-password: {external: true, name: {{ .passwordSecretName | quote }}}
   {{- end }}
   {{- if .url }}
-  {{ $name }}-archive-credentials: {external: true, name: {{ .credentialsSecret | quote }}}
+  {{ $name }}-archive-credentials: {external: true, name: {{ .credentialsSecretName | quote }}}
   {{- end }}
   {{- end }}
 

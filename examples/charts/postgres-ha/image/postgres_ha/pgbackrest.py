@@ -26,7 +26,7 @@ def repository_path(name: str) -> str:
 def credential(name: str) -> str:
     match = re.search(rf"""^\ufeff?\s*(?:export\s+)?{name}\s*=[ \t]*["']?([^"'\s]+)""", secret("archive-credentials"), re.MULTILINE)
     if match is None:
-        raise Failure(f"the secret that archive.credentialsSecret names needs a line {name}=VALUE")
+        raise Failure(f"the secret in archive.credentialsSecretName needs a line {name}=VALUE")
     return match[1]
 
 
@@ -53,7 +53,7 @@ def configure() -> None:
     archive = settings.load()["archive"]
     password = secret("archive-password").strip()
     if len(password.splitlines()) != 1:
-        raise Failure("the secret that archive.passwordSecret names must be one line of text")
+        raise Failure("the secret in archive.passwordSecretName must be one line of text")
     options: dict[str, object] = {
         "repo1-path": repository_path(archive["name"]),
         "repo1-cipher-type": "aes-256-cbc",
