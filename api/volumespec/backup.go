@@ -40,6 +40,9 @@ const (
 	CheckReadBack      BackupCheck = "read-back"
 	CheckCommandPassed BackupCheck = "command-passed"
 	CheckStarted       BackupCheck = "service-started"
+	// CheckNeverStarted means that a drill failed after all other checks had passed, and that no drill
+	// of the volume has ever passed. The service may not be able to start in one, whatever its data.
+	CheckNeverStarted BackupCheck = "never-started"
 
 	CheckImpossible    BackupCheck = "check-impossible" // for a reason other than the backup, such as a refused download
 	CheckDamaged       BackupCheck = "damaged"          // data is missing or corrupt
@@ -63,6 +66,8 @@ func (c BackupCheck) Text() string {
 		return "could not be checked"
 	case CheckStartFailed:
 		return "service did not start"
+	case CheckNeverStarted:
+		return "read back, no drill has passed"
 	default:
 		return strings.ReplaceAll(string(c), "-", " ")
 	}

@@ -15,6 +15,9 @@ const KindBackupRepository Kind = "backuprepository"
 // LevelBackups is the feature level from which repositories and backup schedules are stored.
 const LevelBackups = 3
 
+// LevelBackupHistory is the feature level from which a BackupRecord remembers drills and sizes.
+const LevelBackupHistory = 5
+
 // OperationBackup is the Type of a VolumeOperation that backs up a volume or, without parts, the cluster.
 const OperationBackup = "backup"
 
@@ -46,6 +49,11 @@ type BackupRecord struct {
 	DataID string `json:",omitempty" level:"4"`
 	// Keeps are the settings of retention that were last seen.
 	Keeps string `json:",omitempty" level:"4"`
+	// DrillPassed means that the volume's service has started in a drill, so a failure of one says something about the data.
+	DrillPassed bool `json:",omitempty" level:"5"`
+	// LargerID and LargerBytes are those of the backup after which the volume has lost most of its data.
+	LargerID    string `json:",omitempty" level:"5"`
+	LargerBytes int64  `json:",omitempty" level:"5"`
 }
 
 // Retention is the state of the removal of old backups.

@@ -267,6 +267,10 @@ func blamed(v *state.View, op state.VolumeOperation, cause error) (_ *state.Volu
 	if !errdefs.IsDataLoss(cause) {
 		return &op, "backup " + op.BackupID + " could not be checked: "
 	}
+	if op.Step == stepDrill && !hasPassedDrill(v, op.Parts[0].VolumeID) {
+		op.Check = volumespec.CheckNeverStarted
+		return &op, "backup " + op.BackupID + " was read back, and may be sound, because no drill of this volume has ever passed: "
+	}
 	op.Damaged = true
 	check := volumespec.CheckDamaged
 	prefix = "backup " + op.BackupID + " is damaged: "

@@ -44,6 +44,21 @@ func drillService(v *state.View, p *state.PersistentVolume) *state.Service {
 	return nil
 }
 
+// hasPassedDrill reports whether a service has ever started on a backup of a volume. Below
+// state.LevelBackupHistory, only the backups that retention has kept can show that.
+func hasPassedDrill(v *state.View, volumeID string) bool {
+	p := v.PersistentVolume(volumeID)
+	if p == nil {
+		return false
+	}
+	for known := range v.KnownBackups() {
+		if known.Backup.Check == volumespec.CheckStarted && isBackupOf(v, known.Backup, p) {
+			return true
+		}
+	}
+	return p.Backups.DrillPassed
+}
+
 // scratchName is that of the volume on which the task of a drill finds a restored backup.
 func scratchName(locationID string) string { return "verify-" + locationID }
 

@@ -11,6 +11,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -43,7 +44,7 @@ func TestDrill(t *testing.T) {
 		}, "kept running", "service started"},
 		"crashes": {
 			reporting(taskstate.Status{State: taskstate.Failed, Reason: taskstate.ReasonExited, Err: "non-zero exit (1)"}),
-			"did not start from it without a network: non-zero exit (1)", "service did not start",
+			"did not start from it without a network: non-zero exit (1)", "read back, no drill has passed",
 		},
 		"lacks its image": {
 			reporting(taskstate.Status{State: taskstate.Rejected, Err: "no such image"}), "could not be tried on node b: no such image", "read back",
@@ -111,7 +112,7 @@ func TestDrillWaitsForSidecars(t *testing.T) {
 		w.editTask(drillJobID(op), func(t *state.Task) {
 			t.Status = taskstate.Status{State: taskstate.Failed, Reason: taskstate.ReasonExited}
 		})
-		wantError(t, w.wait(op).Error, "has failed the drill")
+		wantError(t, w.wait(op).Error, "did not start from it")
 	})
 }
 
@@ -130,4 +131,73 @@ func TestDrillNamesTheBindMountsThatItCannotWriteTo(t *testing.T) {
 		})
 		wantError(t, w.wait(op).Error, "a drill cannot write to /log, so")
 	})
+}
+
+// failDrills lets time pass, and has the task of every drill crash.
+func (w *world) failDrills(d time.Duration) {
+	const step = 10 * time.Second
+	for range d / step {
+		elapse(step)
+		for s := range w.View().OneOffs() {
+			w.editTask(s.ID, func(t *state.Task) {
+				t.Status = taskstate.Status{State: taskstate.Failed, Reason: taskstate.ReasonExited, Err: "cannot resolve the database"}
+			})
+		}
+	}
+}
+
+func hourlyDrills(p *state.PersistentVolume, c *volumespec.Claim) {
+	hourlyBackups(p, c)
+	c.Backup.VerifyStart = true
+	c.Backup.Verify = time.Hour
+}
+
+func TestDrillThatHasNeverPassedIsNoDamage(t *testing.T) {
+	withSets(t, func(w *world) {
+		w.addVolume("db", hourlyDrills)
+		w.addService("app", mounts("db"))
+		w.failDrills(4*time.Hour + 30*time.Minute)
+		w.wantBackups("db", 3, 4)
+		w.wantProblems()
+		subject, _ := query.VolumeBackups(w.View(), w.volume("db"))
+		if got := subject.Record.Verified.Check; got != volumespec.CheckNeverStarted {
+			t.Errorf("the verified backup has the check %q", got)
+		}
+		subject.Record.Error = "no space left"
+		_, message := subject.Problem(w.View(), time.Now())
+		wantError(t, message, "no space left")
+
+		w.Apply(append(PlanRebuild(w.View()), state.Delete(state.KindNode, "a"))...)
+		if op := w.restoreLost(); op.Error != "" {
+			t.Errorf("restore-lost: %s: %+v", op.Error, w.controller().List(w.View()))
+		}
+	})
+}
+
+func TestDrillThatHasPassedBeforeFindsDamage(t *testing.T) {
+	for name, forget := range map[string]func(*world){
+		"the backup that passed is gone": func(w *world) {
+			for known := range w.View().KnownBackups() {
+				w.Apply(state.Delete(state.KindKnownBackup, known.Key()))
+			}
+		},
+		"it passed before the upgrade": func(w *world) {
+			p := *w.volume("db")
+			p.Backups.DrillPassed = false
+			w.Put(&p)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSets(t, func(w *world) {
+				w.addVolume("db", hourlyDrills)
+				w.addService("app", mounts("db"))
+				elapse(30 * time.Minute)
+				w.wantStatuses("db", "service started")
+				forget(w)
+				w.failDrills(time.Hour)
+				w.wantProblems("volume db damaged")
+				wantError(t, w.volume("db").Backups.VerifyError, "has failed the drill")
+			})
+		})
+	}
 }

@@ -63,7 +63,7 @@ func depth(c volumespec.BackupCheck) int {
 		return 1
 	case volumespec.CheckCommandPassed, volumespec.CheckCommandFailed:
 		return 2
-	case volumespec.CheckStarted, volumespec.CheckStartFailed:
+	case volumespec.CheckStarted, volumespec.CheckStartFailed, volumespec.CheckNeverStarted:
 		return 3
 	default:
 		return 0

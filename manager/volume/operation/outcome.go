@@ -52,36 +52,65 @@ func planOutcome(v *state.View, op *state.VolumeOperation, now time.Time) []stat
 		cluster.Rebuilding = false
 		return []state.Change{state.Put(&cluster)}
 	}
-	isSuperseded := op.Error == state.Superseded
-	isStored := op.Type == typeBackup && op.BackupID != ""
 	changes := planKnown(v, op)
-	for i, part := range op.Parts {
-		p := v.PersistentVolume(part.VolumeID)
-		s, hasRecord := subjectOf(v, op, i)
-		if p == nil {
-			continue
-		}
-		next := *p
-		next.LongPauses = pausesAfter(v, op, part, p)
-		if p.Operation != op.ID && !isStored && !hasRecord && next.LongPauses == p.LongPauses {
-			continue
-		}
-		if hasRecord && !isSuperseded {
-			next.Backups = recordOutcome(s, op, backupsOf(v, op)[i], now)
-		}
-		if p.Operation == op.ID {
-			release(&next)
-		}
-		if isStored {
-			next.BackupAt = op.TakenAt
-			next.Backups.DataID = cmp.Or(part.DataID, next.Backups.DataID)
-		}
-		changes = append(changes, state.Put(&next))
+	for i := range op.Parts {
+		changes = append(changes, planVolumeOutcome(v, op, i, now)...)
 	}
-	if s, hasRecord := subjectOf(v, op, 0); hasRecord && !isSuperseded {
+	if s, hasRecord := subjectOf(v, op, 0); hasRecord && op.Error != state.Superseded {
 		changes = append(changes, planRepositories(v, s, op, now)...)
 	}
 	return changes
+}
+
+// planVolumeOutcome is planOutcome for the volume of one part.
+func planVolumeOutcome(v *state.View, op *state.VolumeOperation, index int, now time.Time) []state.Change {
+	part := op.Parts[index]
+	p := v.PersistentVolume(part.VolumeID)
+	if p == nil {
+		return nil
+	}
+	isStored := op.Type == typeBackup && op.BackupID != ""
+	hasHistory := v.HasLevel(state.LevelBackupHistory)
+	s, hasRecord := subjectOf(v, op, index)
+	next := *p
+	next.LongPauses = pausesAfter(v, op, part, p)
+	if hasRecord && op.Error != state.Superseded {
+		next.Backups = recordOutcome(s, op, backupsOf(v, op)[index], now)
+	}
+	if hasHistory && hasRecord && isStored {
+		next.Backups.LargerID, next.Backups.LargerBytes = largerBackup(s.Record, part.Bytes, op.Background)
+	}
+	if hasHistory && op.Check == volumespec.CheckStarted {
+		next.Backups.DrillPassed = true
+	}
+	isUnchanged := next.LongPauses == p.LongPauses && next.Backups == p.Backups
+	if p.Operation != op.ID && !isStored && isUnchanged {
+		return nil
+	}
+	if p.Operation == op.ID {
+		release(&next)
+	}
+	if isStored {
+		next.BackupAt = op.TakenAt
+		next.Backups.DataID = cmp.Or(part.DataID, next.Backups.DataID)
+	}
+	return []state.Change{state.Put(&next)}
+}
+
+// minLostBytes keeps a volume with a few small files, whose sizes vary widely, from being reported.
+const minLostBytes = 64 << 10
+
+// largerBackup returns the backup that a new one is far smaller than, if any. Further scheduled
+// backups of that size bring no data back, so only a manual one accepts it.
+func largerBackup(r state.BackupRecord, newBytes int64, isScheduled bool) (id string, bytes int64) {
+	id, bytes = r.Last.ID, r.Last.Bytes
+	if isScheduled && r.LargerID != "" {
+		id, bytes = r.LargerID, r.LargerBytes
+	}
+	if !isFarLarger(bytes, newBytes) || bytes-newBytes < minLostBytes {
+		return "", 0
+	}
+	return id, bytes
 }
 
 func planRepositories(v *state.View, s query.BackupSubject, op *state.VolumeOperation, now time.Time) (changes []state.Change) {
@@ -149,24 +178,29 @@ func recordOutcome(s query.BackupSubject, op *state.VolumeOperation, backup volu
 }
 
 func recordVerification(r *state.BackupRecord, op *state.VolumeOperation, backup volumespec.Backup, now time.Time) {
+	failure := op.Error
+	if op.Check == volumespec.CheckNeverStarted { // the backup has passed every check that can judge it
+		failure = ""
+	}
 	if backup.ID == r.Last.ID && backup.Check != "" {
 		backup.Check = mergeChecks(r.Last.Check, backup.Check)
 		r.Last.Check = backup.Check
 	}
-	if op.Error == "" && !backup.Check.Failed() && !backup.TakenAt.Before(r.Verified.TakenAt) {
+	if failure == "" && !backup.Check.Failed() && !backup.TakenAt.Before(r.Verified.TakenAt) {
 		r.Verified = backup
 	}
 	if op.Damaged && backup.ID == r.Verified.ID {
 		r.Verified = volumespec.Backup{}
 	}
-	if !op.Background && (backup.TakenAt.Before(r.Last.TakenAt) || op.Error != "" && !op.Damaged) {
+	if !op.Background && (backup.TakenAt.Before(r.Last.TakenAt) || failure != "" && !op.Damaged) {
 		return
 	}
 	r.CheckedAt = now
 	if op.Damaged {
 		r.DamagedID = backup.ID
 	}
-	if op.Error == "" || op.Damaged || !r.Damaged { // only a success ends the report of damage
-		r.VerifyError, r.Damaged = op.Error, op.Damaged
+	if failure == "" || op.Damaged || !r.Damaged { // only a success ends the report of damage
+		r.VerifyError = failure
+		r.Damaged = op.Damaged
 	}
 }

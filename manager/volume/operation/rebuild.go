@@ -47,7 +47,7 @@ func PlanRebuild(v *state.View) []state.Change {
 // restarted keeps what retention and RestoreLost need of a record.
 func restarted(r state.BackupRecord) state.BackupRecord {
 	return state.BackupRecord{
-		Series: r.Series, URL: r.URL, DamagedID: r.DamagedID, DataID: r.DataID,
+		Series: r.Series, URL: r.URL, DamagedID: r.DamagedID, DataID: r.DataID, DrillPassed: r.DrillPassed,
 		BackupStatus: volumespec.BackupStatus{Verified: r.Verified},
 	}
 }

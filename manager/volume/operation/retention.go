@@ -137,7 +137,7 @@ func expiredBackups(backups []volumespec.Backup, s query.BackupSubject) (ids []s
 	for i, b := range backups {
 		at := b.TakenAt.UTC()
 		daily, weekly := days.add(at.Format(time.DateOnly), s.Policy.KeepDaily), weeks.add(fmt.Sprint(at.ISOWeek()), s.Policy.KeepWeekly)
-		protected := b.ID == s.Record.Verified.ID || b.ID == s.Record.Last.ID || b.Bytes > 2*largest
+		protected := b.ID == s.Record.Verified.ID || b.ID == s.Record.Last.ID || isFarLarger(b.Bytes, largest)
 		if i >= s.Policy.Keep && !daily && !weekly && !protected {
 			ids = append(ids, b.ID)
 		}
@@ -145,6 +145,9 @@ func expiredBackups(backups []volumespec.Backup, s query.BackupSubject) (ids []s
 	}
 	return ids
 }
+
+// isFarLarger reports whether the sizes of two backups suggest that the volume was wiped between them.
+func isFarLarger(earlier, later int64) bool { return earlier > 2*later }
 
 type periods map[string]bool
 

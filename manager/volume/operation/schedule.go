@@ -140,7 +140,7 @@ func (pl *Planner) currentRecord(s query.BackupSubject) state.BackupRecord {
 		record = state.BackupRecord{}
 	}
 	if r := pl.v.BackupRepository(s.Policy.To); r != nil && r.Spec.URL != record.URL {
-		record = state.BackupRecord{Series: record.Series, URL: r.Spec.URL, DataID: record.DataID}
+		record = state.BackupRecord{Series: record.Series, URL: r.Spec.URL, DataID: record.DataID, DrillPassed: record.DrillPassed}
 	}
 	if timetable != "" && pl.v.HasLevel(state.LevelBackupSets) {
 		record.Keeps = fmt.Sprint(s.Policy.Keep, s.Policy.KeepDaily, s.Policy.KeepWeekly)

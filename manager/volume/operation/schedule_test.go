@@ -108,6 +108,54 @@ func TestRetentionOfBackups(t *testing.T) {
 	}
 }
 
+func TestWhichBackupsAreFarSmaller(t *testing.T) {
+	const mib = 1 << 20
+	after := func(bytes int64) (r state.BackupRecord) {
+		r.Last = volumespec.Backup{ID: "last", Bytes: bytes}
+		return r
+	}
+	reported := after(10 * mib)
+	reported.LargerID = "full"
+	reported.LargerBytes = 100 * mib
+	for name, c := range map[string]struct {
+		record   state.BackupRecord
+		bytes    int64
+		isManual bool
+		want     string
+	}{
+		"the first":            {bytes: mib},
+		"half":                 {record: after(100 * mib), bytes: 50 * mib},
+		"under half":           {record: after(100 * mib), bytes: 49 * mib, want: "last"},
+		"manual, under half":   {record: after(100 * mib), bytes: 49 * mib, isManual: true, want: "last"},
+		"a few small files":    {record: after(9000), bytes: 20},
+		"still small":          {record: reported, bytes: 11 * mib, want: "full"},
+		"the data is back":     {record: reported, bytes: 90 * mib},
+		"a manual one accepts": {record: reported, bytes: 10 * mib, isManual: true},
+	} {
+		if got, _ := largerBackup(c.record, c.bytes, !c.isManual); got != c.want {
+			t.Errorf("%s: it is far smaller than %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestShrunkBackupIsRecordedUntilAManualOne(t *testing.T) {
+	withSets(t, func(w *world) {
+		w.addVolume("db", hourlyBackups)
+		elapse(30 * time.Minute)
+		p := *w.volume("db")
+		p.Backups.Last.Bytes *= 3
+		w.Put(&p)
+		elapse(3 * time.Hour)
+		if got := w.volume("db").Backups.LargerID; got != p.Backups.Last.ID {
+			t.Errorf("the larger backup is %q, want %q", got, p.Backups.Last.ID)
+		}
+		w.run(backUp("db", toOffsite()))
+		if got := w.volume("db").Backups.LargerID; got != "" {
+			t.Errorf("after a manual backup, the larger one is %q", got)
+		}
+	})
+}
+
 func TestRetentionLeavesEarlierDataAndOtherClusters(t *testing.T) {
 	withRepository(t, func(w *world) {
 		w.addVolume("db", hourlyBackups)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/docker/go-units"
+
 	"shoal/api"
 	"shoal/api/notify"
 	"shoal/api/volumespec"
@@ -108,6 +110,8 @@ func failedBackups(f facts) (found []condition) {
 	for _, s := range query.BackupSubjects(f.view) {
 		volumes["volume "+s.Name] = s.Volume
 		found = append(found, emptyBackup(f.view, s)...)
+		found = append(found, shrunkBackup(f.view, s)...)
+		found = append(found, ineffectiveDrill(f.view, s)...)
 	}
 	for _, backup := range query.BackupProblems(f.view, f.now) {
 		c := condition{object: api.ProblemObject{Type: api.ObjectRepository}}
@@ -146,6 +150,35 @@ func emptyBackup(v *state.View, s query.BackupSubject) []condition {
 	c.summary = "the last backup of volume " + c.object.Name + " is empty"
 	c.cause = "its service may keep its data at another path, or the data was deleted"
 	c.fix = fmt.Sprintf(`check the target of the mount; once it has data, run "shoal volume backup %s --repo %s"`, c.object.Name, s.Policy.To)
+	return []condition{c}
+}
+
+// shrunkBackup finds a volume that may have been wiped. A drill cannot, because a database that was initialized again starts.
+func shrunkBackup(v *state.View, s query.BackupSubject) []condition {
+	r := s.Record
+	if s.Volume == nil || r.LargerID == "" {
+		return nil
+	}
+	c := ofVolume(v, s.Volume, "shrunk-backup/"+s.Name)
+	if r.Last.Bytes == 0 {
+		return []condition{unknown(c.key)} // emptyBackup reports it
+	}
+	c.summary = "the last backup of volume " + c.object.Name + " is far smaller than an earlier one"
+	c.cause = fmt.Sprintf("it has %s, and backup %s has %s; the data may have been deleted, or initialized again",
+		units.BytesSize(float64(r.Last.Bytes)), r.LargerID, units.BytesSize(float64(r.LargerBytes)))
+	c.fix = fmt.Sprintf(`if that is intended, run "shoal volume backup %s"; if not, "shoal volume restore %[1]s --backup %s"`, c.object.Name, r.LargerID)
+	return []condition{c}
+}
+
+// ineffectiveDrill finds a schedule whose drills check nothing, because none has ever passed.
+func ineffectiveDrill(v *state.View, s query.BackupSubject) []condition {
+	if !s.Policy.VerifyStart || s.Record.Verified.Check != volumespec.CheckNeverStarted {
+		return nil
+	}
+	c := ofVolume(v, s.Volume, "drill/"+s.Name)
+	c.summary = "no restore drill of volume " + c.object.Name + " has passed yet"
+	c.cause = "its backup was read back, but its service did not start on it; one that needs the network or a writable bind mount never can"
+	c.fix = "shoal volume verify --start " + c.object.Name + " # shows why; if it cannot start there, replace verify_start with verify_command"
 	return []condition{c}
 }
 

@@ -43,6 +43,8 @@ func volumeScenario(s scenario, claim volumespec.Claim, change func(*state.Persi
 
 func volumeScenarios() []scenario {
 	backups := volumespec.Claim{Backup: &volumespec.BackupPolicy{To: "offsite", BackupSchedule: volumespec.BackupSchedule{Schedule: "@daily"}}}
+	drills := volumespec.Claim{Backup: new(*backups.Backup)}
+	drills.Backup.VerifyStart = true
 	failover := volumespec.Claim{Failover: &volumespec.Failover{}}
 	return append(snapshotScenarios(), bypassedScenario(), pauseScenario(), slowHostScenario(),
 		volumeScenario(scenario{name: "lost", kind: notify.VolumeUnavailable, check: "volumes"},
@@ -53,6 +55,14 @@ func volumeScenarios() []scenario {
 			backups, func(p *state.PersistentVolume) { p.Backups.Error = "the upload has made no progress" }),
 		volumeScenario(scenario{name: "empty backup", kind: notify.BackupFailed, check: "backups"},
 			backups, func(p *state.PersistentVolume) { p.Backups.Last = volumespec.Backup{ID: "b1", TakenAt: time.Now()} }),
+		volumeScenario(scenario{name: "shrunk backup", kind: notify.BackupFailed, check: "backups", needsLevel4: true},
+			backups, func(p *state.PersistentVolume) {
+				p.Backups.Last = volumespec.Backup{ID: "b2", TakenAt: time.Now(), Bytes: 1 << 20}
+				p.Backups.LargerID = "b1"
+				p.Backups.LargerBytes = 1 << 30
+			}),
+		volumeScenario(scenario{name: "drill never passed", kind: notify.BackupFailed, check: "backups", needsLevel4: true},
+			drills, func(p *state.PersistentVolume) { p.Backups.Verified.Check = volumespec.CheckNeverStarted }),
 		volumeScenario(scenario{name: "failover", kind: notify.FailoverImpossible, check: "volumes", delay: 5 * time.Minute},
 			failover, func(p *state.PersistentVolume) { p.FailoverProblem = "it has no standby copy" }),
 		volumeScenario(scenario{name: "fenced", kind: notify.LeaseExpired, check: "services", delay: time.Minute},
