@@ -171,6 +171,54 @@ func TestVolumeRequests(t *testing.T) {
 	}
 }
 
+func TestDefaultRepository(t *testing.T) {
+	stored := func(name string, claims ...string) (r volumespec.RepositoryStatus) {
+		r.Name = name
+		r.Claims = claims
+		return r
+	}
+	one := []volumespec.RepositoryStatus{stored("near")}
+	two := []volumespec.RepositoryStatus{stored("near", "fresh"), stored("offsite", "db")}
+	for _, tt := range []struct {
+		line         string
+		repositories []volumespec.RepositoryStatus
+		request      string
+		want         string // in its body or, without a request, in the error
+	}{
+		{"volume backup db", one, "/volumes/db/backup", `"Name":"near"`},
+		{"volume backup db", two, "/volumes/db/backup", `"Name":"offsite"`},
+		{"volume backup dbid", two, "/volumes/dbid/backup", `"Name":"offsite"`},
+		{"volume backup db --repo near", two, "/volumes/db/backup", `"Name":"near"`},
+		{"volume verify db", one, "/volumes/db/verify", `"Name":"near"`},
+		{"volume restore fresh", two, "/volumes/fresh/restore", `"Name":"near"`},
+		{"volume restore copy --from db", two, "/volumes/copy/restore", `"Name":"offsite"`},
+		{"volume backups", one, "/volume-backups", `"Name":"near"`},
+		{"volume backups db", two, "/volume-backups", `"Name":"offsite"`},
+		{"backup", one, "/volume-repositories/near/backup", "{}"},
+		{"backup", two, "", "FILE is required"},
+		{"volume backups", two, "", "add --repo near or --repo offsite"},
+		{"volume restore idle", two, "", "add --repo near or --repo offsite"},
+		{"volume restore db", nil, "", "--repo is required"},
+		{"volume restore db --credentials-secret keys", one, "", "--repo is required"},
+	} {
+		f := newVolumeCluster(t)
+		f.canned["GET /shoal/v1/volume-repositories"] = []any{tt.repositories}
+		f.canned["GET /shoal/v1/volumes/dbid"] = f.canned["GET /shoal/v1/volumes/db"]
+		key := "POST /shoal/v1" + tt.request
+		if f.canned[key] == nil {
+			f.canned[key] = []any{volumespec.Operation{Done: true}}
+		}
+		_, stderr, code := f.run(t, strings.Fields(tt.line)...)
+		got := string(f.bodies[key])
+		if tt.request == "" {
+			got = stderr
+		}
+		if hasFailed := code != 0; hasFailed != (tt.request == "") || !strings.Contains(got, tt.want) {
+			t.Errorf("%s with %d repositories: exit %d, stderr %q, got %q, want %q", tt.line, len(tt.repositories), code, stderr, got, tt.want)
+		}
+	}
+}
+
 func TestVolumeOperationIsAwaited(t *testing.T) {
 	started := volumespec.Operation{ID: "o1", Type: "move", Volumes: []string{"db"}, Step: "copying"}
 	copying, done, failed := started, started, started

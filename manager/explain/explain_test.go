@@ -61,6 +61,25 @@ func TestWhyOffersNoMoveToANodeThatIsDown(t *testing.T) {
 	}
 }
 
+func TestWhyNamesTheRepositoryThatHasABackup(t *testing.T) {
+	store := database("n2", "n1")
+	store.Put(statetest.Node("n2", statetest.Down))
+	cluster := *store.View().Cluster()
+	cluster.FeatureLevel = state.Level
+	store.Put(&cluster)
+	add := func(repository, volume string, age time.Duration) {
+		r := &state.BackupRepository{}
+		r.Spec.Name = repository
+		r.Spec.URL = "/mnt/" + repository
+		store.Put(r, &state.KnownBackup{URL: r.Spec.URL, Backup: volumespec.Backup{ID: repository, Volume: volume, TakenAt: time.Now().Add(-age)}})
+	}
+	add("other", "on-n1", time.Minute)
+	wantWhy(t, schedule(store), "db", "volume restore on-n2 --repo URL")
+	add("newer", "on-n2", time.Hour)
+	add("older", "on-n2", 2*time.Hour)
+	wantWhy(t, schedule(store), "db", "volume restore on-n2 --repo newer", "!--repo URL")
+}
+
 func TestWhyBlamesSpaceOnlyIfAVolumeDoesNotFit(t *testing.T) {
 	store := database("n1")
 	store.Apply(state.Delete(state.KindPersistentVolume, "on-n1"))

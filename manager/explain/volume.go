@@ -231,8 +231,8 @@ func waysWithoutData(v *state.View, p *state.PersistentVolume, why *finding) {
 	if p.Backups.Series != "" {
 		why.fix("shoal volume restore-lost # from scheduled backups, once the lost nodes are removed")
 	}
-	if subject, isScheduled := query.VolumeBackups(v, p); isScheduled {
-		why.fix("shoal volume restore " + ref + " --repo " + subject.Policy.To + " # from its newest backup")
+	if repository := repositoryOf(v, p); repository != "" {
+		why.fix("shoal volume restore " + ref + " --repo " + repository + " # from its newest backup")
 	} else {
 		why.fix("shoal volume restore " + ref + " --repo URL --password-secret NAME # from a backup, if you have one; replace URL and NAME")
 	}
@@ -241,6 +241,24 @@ func waysWithoutData(v *state.View, p *state.PersistentVolume, why *finding) {
 		empty += ", which goes to the trash"
 	}
 	why.fix(empty)
+}
+
+// repositoryOf returns the stored repository with the newest known backup of a volume, or else that of its schedule, or "".
+func repositoryOf(v *state.View, p *state.PersistentVolume) string {
+	subject, _ := query.VolumeBackups(v, p)
+	names := []string{subject.Name, p.Name + "." + binding.ReplicaOf(p), p.Name + "@" + p.Hostname}
+	repository := subject.Policy.To
+	var newest time.Time
+	for r := range v.BackupRepositories() {
+		for known := range v.KnownBackups() {
+			isOfVolume := known.URL == r.Spec.URL && slices.Contains(names, known.Backup.Volume)
+			if isOfVolume && known.Backup.TakenAt.After(newest) {
+				repository = r.Spec.Name
+				newest = known.Backup.TakenAt
+			}
+		}
+	}
+	return repository
 }
 
 // earlierCopies offers the newest snapshot and the newest trashed copy of a lost volume.

@@ -26,10 +26,10 @@ func BackupCommand(s *command.Shell) *command.Command {
 		repository string
 		f          = &command.Flags{}
 	)
-	f.Text(&repository, "repo", "Back up the state and the built images to this stored repository instead of FILE")
+	f.Text(&repository, "repo", "Back up the state and the built images to this stored repository instead of FILE").Def("without FILE, the only one")
 	f.Toggle(&showKey, "show-key", "Print the backup encryption key instead of creating a backup")
 	return &command.Command{
-		Name: "backup", Operands: "[OPTIONS] FILE|-", Short: "Back up the cluster state",
+		Name: "backup", Operands: "[OPTIONS] [FILE|-]", Short: "Back up the cluster state",
 		Long: "Writes a consistent snapshot, including secrets and certificates, encrypted with the cluster's backup key.\n" +
 			"Print the key with 'shoal backup --show-key' and store it separately: 'shoal restore' requires it. The key never changes.\n" +
 			"Managers also write hourly backups to the backups directory in their state directory. Volume data is not included.\n" +
@@ -51,11 +51,23 @@ func BackupCommand(s *command.Shell) *command.Command {
 				_, err = fmt.Fprintln(s.Out, key)
 				return err
 			case len(args) == 0:
-				return errors.New("FILE is required: specify a path, or - for standard output")
+				return backUpToOnlyRepository(ctx, s, api)
 			}
 			return runBackup(ctx, s, api, args[0])
 		}),
 	}
+}
+
+func backUpToOnlyRepository(ctx context.Context, s *command.Shell, api *client.Client) error {
+	const required = "FILE is required: specify a path, - for standard output, or a stored repository with --repo"
+	repositories, err := api.ListRepositories(ctx)
+	if err != nil {
+		return fmt.Errorf("%s; the repositories cannot be listed: %w", required, err)
+	}
+	if len(repositories) != 1 {
+		return errors.New(required)
+	}
+	return backUpToRepository(ctx, s, api, repositories[0].Name)
 }
 
 func runBackup(ctx context.Context, s *command.Shell, api *client.Client, path string) error {
@@ -91,13 +103,13 @@ func runBackup(ctx context.Context, s *command.Shell, api *client.Client, path s
 }
 
 const backupVerb = `'shoal backup' has no subcommand %[1]q, and wrote nothing
-  List the backups in a repository:  shoal volume backups --repo NAME
+  List the backups in a repository:  shoal volume backups
   Restore the cluster state:         shoal restore --key-file KEY FILE
   Back up the cluster state:         shoal backup cluster.backup
   Write a file with this name:       shoal backup ./%[1]s`
 
 const backupVolume = `%[1]s is a volume, but 'shoal backup' saves only the cluster state
-  Back up the volume's data:    shoal volume backup %[1]s --repo NAME
+  Back up the volume's data:    shoal volume backup %[1]s
   Write a file with this name:  shoal backup ./%[1]s`
 
 // checkBackupPath refuses an operand that is not meant as a file, and a file with other content.

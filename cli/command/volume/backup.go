@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -14,29 +15,56 @@ import (
 	"shoal/cli/progress"
 )
 
-const (
-	repositoryOperands = " --repo NAME|URL"
-	onlyUsage          = "Do not restore the other volumes that were captured with it"
-)
+const onlyUsage = "Do not restore the other volumes that were captured with it"
 
 func repositoryFlags(f *command.Flags) *volumespec.Repository {
 	r := &volumespec.Repository{}
-	f.Text(&r.URL, "repo", "Name of a stored repository, an absolute directory on the node, or s3:ENDPOINT/BUCKET[/PREFIX]")
+	f.Text(&r.URL, "repo", "Name of a stored repository, an absolute directory on the node, or s3:ENDPOINT/BUCKET[/PREFIX]").
+		Def("the claim's, or the only one")
 	f.Text(&r.PasswordSecret, "password-secret", "Secret that holds the repository's password (required with a URL)")
 	f.Text(&r.CredentialsSecret, "credentials-secret", "Secret with the lines AWS_ACCESS_KEY_ID=VALUE and AWS_SECRET_ACCESS_KEY=VALUE")
 	return r
 }
 
-// checkRepository also recognizes the name of a stored repository.
-func checkRepository(r *volumespec.Repository) error {
-	if r.URL == "" {
-		return errors.New("--repo is required: name a repository from 'shoal volume repository ls', a directory or s3:ENDPOINT/BUCKET")
-	}
-	if r.PasswordSecret == "" && !strings.ContainsAny(r.URL, "/:") {
-		r.Name, r.URL = r.URL, ""
+// resolveRepository completes the flags of a repository: it recognizes the name of a stored one, and
+// supplies the default for a volume, which may be "".
+func resolveRepository(ctx context.Context, api *client.Client, r *volumespec.Repository, volume string) (err error) {
+	hasSecrets := r.PasswordSecret != "" || r.CredentialsSecret != ""
+	switch {
+	case r.URL == "" && !hasSecrets:
+		r.Name, err = defaultRepository(ctx, api, volume)
+		return err
+	case r.URL != "" && r.PasswordSecret == "" && !strings.ContainsAny(r.URL, "/:"):
+		r.Name = r.URL
+		r.URL = ""
 		return nil
 	}
 	return checkURL(r)
+}
+
+// defaultRepository returns the name of the only stored repository, or of the one in the schedule of a volume's claim.
+func defaultRepository(ctx context.Context, api *client.Client, volume string) (string, error) {
+	repositories, err := api.ListRepositories(ctx)
+	switch {
+	case err != nil:
+		return "", err
+	case len(repositories) == 0:
+		return "", errors.New("--repo is required: name a directory or s3:ENDPOINT/BUCKET, or store one with 'shoal volume repository create'")
+	case len(repositories) == 1:
+		return repositories[0].Name, nil
+	}
+	claim := volume
+	if v, err := api.InspectVolume(ctx, volume); err == nil { // a claim may have no volume, and a restore creates one
+		claim = v.Name
+	}
+	var choices []string
+	for _, r := range repositories {
+		if slices.Contains(r.Claims, claim) {
+			return r.Name, nil
+		}
+		choices = append(choices, "--repo "+r.Name)
+	}
+	return "", errors.New("the cluster has several repositories: add " + strings.Join(choices, " or "))
 }
 
 func checkURL(r *volumespec.Repository) error {
@@ -54,14 +82,14 @@ func backup(s *command.Shell) *command.Command {
 	repository := repositoryFlags(f)
 	f.Toggle(&repository.Init, "init", "Initialize a missing repository even if its URL has had backups")
 	return &command.Command{
-		Name: "backup", Operands: "[OPTIONS] VOLUME" + repositoryOperands, Short: "Back up a volume to a directory or S3",
+		Name: "backup", Operands: "[OPTIONS] VOLUME", Short: "Back up a volume to a directory or S3",
 		Long: "Takes a snapshot, stores it with restic, which the volume's node needs, and reads it back.\n" +
 			"The other volumes that its tasks write to are captured at the same instant, and stored too.\n" +
 			"A missing repository is initialized, unless its URL has had backups.\n" +
 			"Keep a copy of the password outside the cluster: the backup cannot be read without it." + exitCodes,
 		Flags: f, Min: 1, Max: 1, Completes: "volume", Reports: true,
 		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (o volumespec.Operation, err error) {
-			if err := checkRepository(repository); err != nil {
+			if err := resolveRepository(ctx, api, repository, args[0]); err != nil {
 				return o, err
 			}
 			return api.BackupVolume(ctx, args[0], *repository)
@@ -77,12 +105,12 @@ func restore(s *command.Shell) *command.Command {
 	f.Text(&r.Node, "node", "Node to restore on").Def("the volume's node")
 	f.Toggle(&r.Only, "only", onlyUsage)
 	return &command.Command{
-		Name: "restore", Operands: "[OPTIONS] VOLUME" + repositoryOperands, Short: "Restore a volume from a backup",
+		Name: "restore", Operands: "[OPTIONS] VOLUME", Short: "Restore a volume from a backup",
 		Long: "A volume that does not exist is created. Otherwise its tasks are restarted, and its previous data goes to the trash.\n" +
 			"The volumes that were captured with it are restored too. If the newest backup is doubtful, --backup is required." + exitCodes,
 		Flags: f, Min: 1, Max: 1, Completes: "volume", Reports: true,
 		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (o volumespec.Operation, err error) {
-			if err := checkRepository(r.Repository); err != nil {
+			if err := resolveRepository(ctx, api, r.Repository, cmp.Or(r.From, args[0])); err != nil {
 				return o, err
 			}
 			if r.Node, err = nodeRef(ctx, api, r.Node); err != nil {
@@ -104,10 +132,10 @@ func listBackups(s *command.Shell) *command.Command {
 	l.Add(f, "IDs", "id", "volume")
 	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
 	return &command.Command{
-		Name: "backups", Operands: "[OPTIONS] [VOLUME]" + repositoryOperands, Short: "List the backups in a repository",
+		Name: "backups", Operands: "[OPTIONS] [VOLUME]", Short: "List the backups in a repository",
 		Flags: f, Max: 1, Completes: "volume",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) (err error) {
-			if err := checkRepository(repository); err != nil {
+			if err := resolveRepository(ctx, api, repository, strings.Join(args, "")); err != nil {
 				return err
 			}
 			if node, err = nodeRef(ctx, api, node); err != nil {
@@ -140,10 +168,8 @@ func isNamed(b volumespec.Backup, volume string) bool {
 }
 
 func verify(s *command.Shell) *command.Command {
-	var r volumespec.Verify
 	f := &command.Flags{}
-	repository := repositoryFlags(f)
-	f.Find("repo").Def("that of the claim's schedule")
+	r := volumespec.Verify{Repository: repositoryFlags(f)}
 	f.Text(&r.Backup, "backup", "ID of the backup, from 'shoal volume backups'").Def("the newest")
 	f.Toggle(&r.Start, "start", "Also start the volume's service on the restored data, without a network")
 	return &command.Command{
@@ -152,11 +178,8 @@ func verify(s *command.Shell) *command.Command {
 			"With --start, the service's task must become ready, or keep running for 30 s if it has no check." + exitCodes,
 		Flags: f, Min: 1, Max: 1, Completes: "volume", Reports: true,
 		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (o volumespec.Operation, _ error) {
-			if *repository != (volumespec.Repository{}) {
-				if err := checkRepository(repository); err != nil {
-					return o, err
-				}
-				r.Repository = repository
+			if err := resolveRepository(ctx, api, r.Repository, args[0]); err != nil {
+				return o, err
 			}
 			return api.VerifyVolumeBackup(ctx, args[0], r)
 		}),
