@@ -1,7 +1,12 @@
 package cli
 
 import (
+	"archive/tar"
+	"bytes"
+	"io/fs"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -215,6 +220,42 @@ func TestDefaultRepository(t *testing.T) {
 		}
 		if hasFailed := code != 0; hasFailed != (tt.request == "") || !strings.Contains(got, tt.want) {
 			t.Errorf("%s with %d repositories: exit %d, stderr %q, got %q, want %q", tt.line, len(tt.repositories), code, stderr, got, tt.want)
+		}
+	}
+}
+
+func TestDownloadWritesOnlyTheWantedPath(t *testing.T) {
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
+	for _, name := range []string{"a/", "a/b/", "a/b/c", "a/bc", "a/b/../../../up"} {
+		if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o755}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	broken := bytes.Clone(archive.Bytes())
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	for wantError, response := range map[string][]byte{"": archive.Bytes(), "the transfer was interrupted": broken} {
+		f, dir := newCluster(t), t.TempDir()
+		f.streams = func(w http.ResponseWriter, _ *http.Request, path string) bool {
+			isDownload := strings.HasSuffix(path, "/volumes/db/files/download")
+			if isDownload {
+				w.Write(response)
+			}
+			return isDownload
+		}
+		_, stderr, code := f.run(t, "volume", "snapshot", "restore", "db", "monday", "--path", "/a/b/", "--download", filepath.Join(dir, "new"))
+		if (code == 0) != (wantError == "") || !strings.Contains(stderr, wantError) {
+			t.Errorf("exit %d, stderr %q, want %q", code, stderr, wantError)
+		}
+		var names []string
+		err := fs.WalkDir(os.DirFS(dir), ".", func(name string, _ fs.DirEntry, err error) error {
+			names = append(names, name)
+			return err
+		})
+		if got := strings.Join(names, " "); err != nil || got != ". new new/b new/b/c" {
+			t.Errorf("it has written %q, %v", got, err)
 		}
 	}
 }

@@ -1,7 +1,10 @@
 package client
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
+	"io"
 	"net/http"
 	"net/url"
 
@@ -37,6 +40,30 @@ func (c *Client) RemoveSnapshot(ctx context.Context, ref, name string) error {
 // RestoreVolume starts to restore a snapshot or a backup.
 func (c *Client) RestoreVolume(ctx context.Context, ref string, r volumespec.Restore) (volumespec.Operation, error) {
 	return post[volumespec.Operation](ctx, c, objectPath("volumes", ref)+"/restore", r)
+}
+
+// ListVolumeFiles returns a file, or the entries of a directory, of a snapshot or a backup.
+func (c *Client) ListVolumeFiles(ctx context.Context, ref string, f volumespec.Files) (volumespec.FileList, error) {
+	return post[volumespec.FileList](ctx, c, objectPath("volumes", ref)+"/files", f)
+}
+
+// RestoreVolumeFiles starts to write a file or directory back into a volume, whose tasks keep running.
+func (c *Client) RestoreVolumeFiles(ctx context.Context, ref string, f volumespec.Files) (volumespec.Operation, error) {
+	return post[volumespec.Operation](ctx, c, objectPath("volumes", ref)+"/files/restore", f)
+}
+
+// DownloadVolumeFiles returns a tar archive with a file or directory and its parents, whose names start at the
+// root of the volume. An archive without the end marker is incomplete, which archive/tar does not always report.
+func (c *Client) DownloadVolumeFiles(ctx context.Context, ref string, f volumespec.Files) (io.ReadCloser, error) {
+	request, err := json.Marshal(f)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := c.do(ctx, http.MethodPost, objectPath("volumes", ref)+"/files/download", nil, bytes.NewReader(request))
+	if err != nil {
+		return nil, err
+	}
+	return resp.Body, nil
 }
 
 // CloneVolume starts to copy a volume into a new claim.

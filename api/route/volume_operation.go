@@ -4,6 +4,9 @@ func volumeOperationRoutes() []Route {
 	return []Route{
 		{"POST /shoal/v1/volumes/{id}/move", Leader, Update, Volumes, deployers()},
 		{"POST /shoal/v1/volumes/{id}/restore", Leader, Update, Volumes, deployers()},
+		{"POST /shoal/v1/volumes/{id}/files", Leader, Exec, Volumes, deployers()},
+		{"POST /shoal/v1/volumes/{id}/files/download", Leader, Exec, Volumes, deployers()},
+		{"POST /shoal/v1/volumes/{id}/files/restore", Leader, Update, Volumes, deployers()},
 		{"POST /shoal/v1/volumes/{id}/promote", Leader, Update, Volumes, deployers()},
 		{"POST /shoal/v1/volumes/{id}/clone", Leader, Create, Volumes, deployers()},
 		{"POST /shoal/v1/volumes/{id}/snapshots", Leader, Create, Volumes, deployers()},

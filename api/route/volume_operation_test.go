@@ -25,6 +25,17 @@ func volumeDataOperations() map[string]operation {
 			query("volume", openapi3.NewStringSchema(), "Defaults to all volumes."),
 		}},
 
+		"POST /volumes/{id}/files": {
+			id: "VolumeFileList", summary: "List a directory of a snapshot or a backup", in: volumespec.Files{}, out: volumespec.FileList{},
+		},
+		"POST /volumes/{id}/files/download": {
+			id: "VolumeFileDownload", summary: "Download files of a snapshot or a backup as a tar archive, which has its end marker only if it is complete",
+			in: volumespec.Files{}, out: binary,
+		},
+		"POST /volumes/{id}/files/restore": {
+			id: "VolumeFileRestore", summary: "Start writing a file or directory back into a volume", in: volumespec.Files{}, out: started,
+		},
+
 		"GET /volume-repositories": {
 			id: "RepositoryList", summary: "List the stored backup repositories", out: []volumespec.RepositoryStatus{},
 		},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 
 	"shoal/api/volumespec"
@@ -20,7 +21,11 @@ type Client struct {
 // NewClient returns a client for the node whose cluster port is at addr.
 func NewClient(rt http.RoundTripper, addr string) *Client { return &Client{rt, addr} }
 
-func call[T any](ctx context.Context, c *Client, method string, request any, report Report) (result T, err error) {
+func call[T any](ctx context.Context, c *Client, method string, request any, report Report) (T, error) {
+	return callWithData[T](ctx, c, method, request, report, io.Discard)
+}
+
+func callWithData[T any](ctx context.Context, c *Client, method string, request any, report Report, data io.Writer) (result T, err error) {
 	body, err := noderpc.Open(ctx, c.transport.RoundTrip, noderpc.Post(c.addr, Path+method, request))
 	switch {
 	case noderpc.IsUnreachable(err):
@@ -42,6 +47,10 @@ func call[T any](ctx context.Context, c *Client, method string, request any, rep
 			return *l.Result, nil
 		case l.Progress != nil && report != nil:
 			report(*l.Progress)
+		case l.Data != nil:
+			if _, err := data.Write(l.Data); err != nil {
+				return result, err
+			}
 		}
 	}
 }

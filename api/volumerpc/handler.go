@@ -26,6 +26,9 @@ func NewHandler(a Agent) http.Handler {
 	if archiver, ok := a.(Archiver); ok {
 		maps.Copy(methods, archiverMethods(archiver))
 	}
+	if files, ok := a.(FileAgent); ok {
+		maps.Copy(methods, fileMethods(files))
+	}
 	if checker, ok := a.(PathChecker); ok {
 		methods["missing-paths"] = query(checker.MissingPaths)
 	}

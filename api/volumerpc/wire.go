@@ -14,10 +14,11 @@ import (
 // Path is the prefix of the calls. The last element names the method.
 const Path = "/rpc/volumes/"
 
-// line is one JSON line of a response. Any number of progress lines precede
+// line is one JSON line of a response. Any number of progress or data lines precede
 // exactly one result or error.
 type line[T any] struct {
 	Progress *volumespec.Progress `json:",omitempty"`
+	Data     []byte               `json:",omitempty"` // the next part of an archive
 	Result   *T                   `json:",omitempty"`
 	Error    *failure             `json:",omitempty"`
 }

@@ -5555,6 +5555,54 @@ components:
         To:
           type: string
       type: object
+    volumespec.File:
+      properties:
+        GID:
+          format: int64
+          type: integer
+        ModTime:
+          format: date-time
+          type: string
+        Mode:
+          format: int64
+          type: integer
+        Path:
+          type: string
+        Size:
+          format: int64
+          type: integer
+        UID:
+          format: int64
+          type: integer
+      type: object
+    volumespec.FileList:
+      properties:
+        Files:
+          items:
+            $ref: '#/components/schemas/volumespec.File'
+          nullable: true
+          type: array
+        Source:
+          type: string
+        TakenAt:
+          format: date-time
+          type: string
+        Truncated:
+          type: boolean
+      type: object
+    volumespec.Files:
+      properties:
+        Backup:
+          type: string
+        From:
+          type: string
+        Path:
+          type: string
+        Repository:
+          $ref: '#/components/schemas/volumespec.Repository'
+        Snapshot:
+          type: string
+      type: object
     volumespec.ListBackups:
       properties:
         Node:
@@ -10579,6 +10627,113 @@ paths:
         - engine-user
         - deployer
       x-verb: create
+  /shoal/v1/volumes/{id}/files:
+    post:
+      operationId: VolumeFileList
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Files'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.FileList'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List a directory of a snapshot or a backup
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: exec
+  /shoal/v1/volumes/{id}/files/download:
+    post:
+      operationId: VolumeFileDownload
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Files'
+        required: true
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              schema:
+                format: binary
+                type: string
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Download files of a snapshot or a backup as a tar archive, which has
+        its end marker only if it is complete
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: exec
+  /shoal/v1/volumes/{id}/files/restore:
+    post:
+      operationId: VolumeFileRestore
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Files'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Operation'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start writing a file or directory back into a volume
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
   /shoal/v1/volumes/{id}/move:
     post:
       operationId: VolumeMove

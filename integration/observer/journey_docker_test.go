@@ -34,6 +34,7 @@ var journeySteps = []struct {
 	{name: "BadRelease", take: (*journey).badRelease},
 	{name: "Update", take: (*journey).update},
 	{name: "Inspect", take: (*journey).inspect},
+	{name: "RestoreUpload", take: (*journey).restoreUpload},
 	{name: "AddGitSource", take: (*journey).addGitSource},
 	{name: "LoseFirstHost", take: (*journey).loseFirstHost},
 	{name: "WorkWithoutIt", take: (*journey).workWithoutFirstHost, minHosts: 3},
@@ -118,6 +119,23 @@ func (j *journey) inspect(t *testing.T) {
 	j.run(t, "shoal stack logs --tail 5 shop", "Booting worker", "worker stopped", "applied 002_price.sql", "new products", "shop_db")
 	j.run(t, "echo 'table migrations' | shoal exec -i shop_db psql -U postgres", "002_price.sql")
 	j.run(t, "ssh root@h1 ufw status", "LIMIT") // the user is not locked out
+}
+
+// restoreUpload deletes a customer's photo by mistake, and gets it back while the shop serves.
+func (j *journey) restoreUpload(t *testing.T) {
+	products, err := j.shop.list(t.Context(), j.hosts[0])
+	harness.Must(t, err)
+	lost := products[j.shop.acknowledged[0]]
+	j.run(t, "shoal volume snapshot create shop_uploads daily")
+	j.run(t, fmt.Sprintf(`shoal exec shop_web python -c 'import os; os.remove("/uploads/%d")'`, lost.ID))
+	if _, err := j.shop.get(t.Context(), j.hosts[0], fmt.Sprint("/photos/", lost.ID)); err == nil {
+		t.Fatal("the deleted photo is still served")
+	}
+	j.run(t, "shoal volume files -q --snapshot daily shop_uploads", fmt.Sprintln(lost.ID))
+	restore := fmt.Sprint("shoal volume snapshot restore shop_uploads daily --path ", lost.ID)
+	j.run(t, restore+" --download recovered; sha256sum recovered/*", lost.Name)
+	j.judge(t, restore, j.shop.startTraffic(t, j.hosts))
+	harness.Must(t, j.shop.check(t.Context(), j.hosts[0]))
 }
 
 // newsCompose needs no build, which a Git source cannot do.

@@ -62,6 +62,8 @@ func TestBackupsOnAShare(t *testing.T) {
 		t.Errorf("restored %q", got)
 	}
 
+	t.Run("SingleFiles", func(t *testing.T) { singleFiles(t, s, mountPoint+"/repo") })
+
 	sh(h2, "umount "+mountPoint)
 	if _, err := volume("backup", h2.Name); !strings.Contains(fmt.Sprint(err), "has had backups") || sh(h2, "ls -A "+mountPoint) != "" {
 		t.Errorf("a backup without the share: %v", err)

@@ -7,9 +7,7 @@ import (
 	"time"
 
 	"shoal/api/volumespec"
-	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/manager/authz"
 	"shoal/manager/volume/operation"
 	"shoal/raftstore/state"
 )
@@ -34,6 +32,7 @@ func (a *API) addVolumeOperationRoutes(add func(method, pattern string, h handle
 	add("GET", "/shoal/v1/volume-operations/{id}", inspector(a, operation.Find, a.config.VolumeOperations.Status))
 	add("DELETE", "/shoal/v1/volume-operations/{id}", a.cancelVolumeOperation)
 	a.addRepositoryRoutes(add)
+	a.addVolumeFileRoutes(add)
 }
 
 // commitOperation commits what plan gives its planner, and responds with the body that it returns.
@@ -72,8 +71,8 @@ func (a *API) readingPlanner(ctx context.Context) (*operation.Planner, error) {
 }
 
 func (a *API) restoreVolume(w http.ResponseWriter, r *http.Request, request volumespec.Restore, body []byte) error {
-	if request.Repository != nil && authz.CallerOf(r.Context()).Rights != nil { // before a node reads it
-		return apierr.Denied("permission denied: only an admin of the whole cluster may use backup repositories")
+	if err := checkRepositoryUse(r.Context(), request.Repository); err != nil {
+		return err
 	}
 	var backup operation.Found
 	return a.afterReading(w, r, body, func(ctx context.Context, pl *operation.Planner) (err error) {

@@ -24,6 +24,7 @@ func action(rt route.Route, requested string) string {
 		"top": "list the processes of containers", "kill": "kill containers", "upload": "upload images", "run": "run one-off tasks",
 		"connect": "connect containers to networks", "disconnect": "disconnect containers from networks",
 		"providers": "manage providers", "rules": "manage providers", "{rule}": "manage providers", "volume-backups": "read backup repositories",
+		"files": "list the files of backups or snapshots", "download": "download the files of backups or snapshots",
 	}
 	verbs := map[route.Verb]string{route.Get: "read", route.Update: "change", route.Delete: "remove", route.Exec: "access", route.Proxy: "use"}
 	if rt.Resource == route.Stacks {

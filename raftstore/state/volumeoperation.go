@@ -13,6 +13,9 @@ import (
 // KindVolumeOperation is the kind of VolumeOperation.
 const KindVolumeOperation Kind = "volumeoperation"
 
+// LevelFileRestores is the feature level from which an operation can restore single files.
+const LevelFileRestores = 5
+
 // VolumeOperation is the journal of a long operation on volumes. Any leader continues it
 // by repeating its current step.
 type VolumeOperation struct {
@@ -55,6 +58,9 @@ type VolumeOperation struct {
 	DrillServiceID string `json:",omitempty" level:"4"`
 	// RepositoryFull means that a backup failed for lack of space there.
 	RepositoryFull bool `json:",omitempty" level:"4"`
+
+	// Path is what a file restore writes back, relative to the root of the volume.
+	Path string `json:",omitempty" level:"5"`
 }
 
 // Superseded is the Error of a background operation that gave way to a user's.
@@ -69,7 +75,7 @@ type VolumePart struct {
 	// Created means that the operation created the volume's record.
 	Created bool `json:",omitempty"`
 
-	From     volumespec.Location `json:",omitzero"`  // is only read
+	From     volumespec.Location `json:",omitzero"`  // is only read, except that a file restore writes into it
 	Snapshot volumespec.Location `json:",omitzero"`  // of From
 	To       volumespec.Location `json:",omitzero"`  // receives Snapshot, From or a backup
 	Bytes    int64               `json:",omitempty"` // an estimate until the data is copied

@@ -105,18 +105,16 @@ func restore(s *command.Shell) *command.Command {
 	f.Text(&r.Node, "node", "Node to restore on").Def("the volume's node")
 	f.Toggle(&r.Only, "only", onlyUsage)
 	return &command.Command{
-		Name: "restore", Operands: "[OPTIONS] VOLUME", Short: "Restore a volume from a backup",
+		Name: "restore", Operands: "[OPTIONS] VOLUME", Short: "Restore a volume, or some of its files, from a backup",
 		Long: "A volume that does not exist is created. Otherwise its tasks are restarted, and its previous data goes to the trash.\n" +
-			"The volumes that were captured with it are restored too. If the newest backup is doubtful, --backup is required." + exitCodes,
+			"The volumes that were captured with it are restored too. If the newest backup is doubtful, --backup is required." + pathHelp + exitCodes,
 		Flags: f, Min: 1, Max: 1, Completes: "volume", Reports: true,
-		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (o volumespec.Operation, err error) {
+		Run: restoreOperation(s, f, func(ctx context.Context, api *client.Client, args []string) (_ volumespec.Restore, err error) {
 			if err := resolveRepository(ctx, api, r.Repository, cmp.Or(r.From, args[0])); err != nil {
-				return o, err
+				return r, err
 			}
-			if r.Node, err = nodeRef(ctx, api, r.Node); err != nil {
-				return o, err
-			}
-			return api.RestoreVolume(ctx, args[0], r)
+			r.Node, err = nodeRef(ctx, api, r.Node)
+			return r, err
 		}),
 	}
 }

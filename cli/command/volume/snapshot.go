@@ -42,12 +42,12 @@ func restoreSnapshot(s *command.Shell) *command.Command {
 	f := &command.Flags{}
 	f.Toggle(&only, "only", onlyUsage)
 	return &command.Command{
-		Name: "restore", Operands: "[OPTIONS] VOLUME NAME", Short: "Replace a volume's data with a snapshot",
+		Name: "restore", Operands: "[OPTIONS] VOLUME NAME", Short: "Restore a volume, or some of its files, from a snapshot",
 		Long: "The volume's tasks are restarted, and its previous data goes to the trash.\n" +
-			"The volumes that were captured with it are restored too." + exitCodes,
+			"The volumes that were captured with it are restored too." + pathHelp + exitCodes,
 		Flags: f, Min: 2, Max: 2, Completes: "volume", Reports: true,
-		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (volumespec.Operation, error) {
-			return api.RestoreVolume(ctx, args[0], volumespec.Restore{Snapshot: args[1], Only: only})
+		Run: restoreOperation(s, f, func(_ context.Context, _ *client.Client, args []string) (volumespec.Restore, error) {
+			return volumespec.Restore{Snapshot: args[1], Only: only}, nil
 		}),
 	}
 }

@@ -20,8 +20,8 @@ func Command(s *command.Shell) *command.Command {
 		Long: "VOLUME is a name or an ID. Use NAME.REPLICA for one volume of a per-replica claim,\n" +
 			"and NAME@NODE if several nodes have a volume with that name.",
 		Commands: []*command.Command{
-			backup(s), listBackups(s), claimCommand(s), classCommand(s), create(s), inspect(s), list(s), move(s), operationCommand(s), promote(s),
-			rebind(s), register(s), repositoryCommand(s), resize(s), restore(s), restoreLost(s), remove(s), settings(s),
+			backup(s), listBackups(s), claimCommand(s), classCommand(s), create(s), listFiles(s), inspect(s), list(s), move(s), operationCommand(s),
+			promote(s), rebind(s), register(s), repositoryCommand(s), resize(s), restore(s), restoreLost(s), remove(s), settings(s),
 			snapshotCommand(s), undelete(s), update(s), verify(s),
 		},
 	}

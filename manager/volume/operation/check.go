@@ -47,7 +47,7 @@ func obstacle(v *state.View, op *state.VolumeOperation) error {
 func nodesOf(op *state.VolumeOperation) []string {
 	from, to := op.Parts[0].From.NodeID, op.Parts[0].To.NodeID
 	switch {
-	case op.Step == stepSnapshot || op.Step == stepUpload:
+	case op.Step == stepSnapshot || op.Step == stepUpload || op.Step == stepFiles:
 		return []string{from}
 	case op.Step == stepCopy || op.Type == typeMove:
 		return []string{from, to}

@@ -48,6 +48,15 @@ func selectBackup(v *state.View, backups []volumespec.Backup, from, prefix strin
 	return cmp.Or(lastOf(matches, func(b volumespec.Backup) bool { return !b.Incomplete }), newest), nil
 }
 
+// chooseBackup is selectBackup, but refuses a doubtful backup that the user has not named.
+func chooseBackup(v *state.View, backups []volumespec.Backup, from, prefix string) (volumespec.Backup, error) {
+	backup, err := selectBackup(v, backups, from, prefix)
+	if err == nil && prefix == "" {
+		err = checkChoice(backup, namesakes(v, backups, from, ""))
+	}
+	return backup, err
+}
+
 // ownID returns the ID of a volume's backup in the set that a prefix names, because results show one ID for a whole set.
 // It returns the prefix if that names no backup of another volume in such a set.
 func ownID(v *state.View, backups []volumespec.Backup, p *state.PersistentVolume, prefix string) string {

@@ -27,7 +27,7 @@ func Disks(op *state.VolumeOperation) (disks []volumespec.Location) {
 	}
 	for _, part := range op.Parts {
 		l := part.To
-		if op.Step == stepSnapshot {
+		if op.Step == stepSnapshot || op.Step == stepFiles {
 			l = part.From
 		}
 		if l.Traits().Attachable {

@@ -44,7 +44,7 @@ func newMetrics(store controller.Store) *metrics {
 	m.problem = prometheus.NewDesc("shoal_volume_backup_problem",
 		"1 for each volume or repository whose backup has failed, is overdue or is damaged.", []string{"object", "kind"}, nil)
 	for _, kind := range []string{
-		typeMove, typeDrain, typeSnapshot, typeRestore, typeClone, typeBackup, typeStandby, typePromote, typeVerify, typePrune,
+		typeMove, typeDrain, typeSnapshot, typeRestore, typeClone, typeBackup, typeStandby, typePromote, typeVerify, typeFiles, typePrune,
 	} {
 		m.failures.WithLabelValues(kind)
 	}

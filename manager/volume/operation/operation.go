@@ -31,6 +31,7 @@ const (
 	typeStandby  = state.OperationStandby
 	typePromote  = "promote"
 	typeVerify   = "verify"
+	typeFiles    = "file-restore"
 
 	// These have no parts, like a backup or a verification of the cluster's state.
 	typePrune   = "prune"
@@ -52,6 +53,7 @@ const (
 	stepMoves    = "moves"    // of a drain
 	stepCheck    = "check"    // To, with the claim's verify_command
 	stepDrill    = "drill"    // the service starts on To
+	stepFiles    = "files"    // of a snapshot or a backup into From, while the tasks run
 
 	stepStoreState  = "store-state"
 	stepStoreImages = "store-images"
@@ -75,6 +77,8 @@ func steps(op *state.VolumeOperation) []string {
 		return []string{stepCreate, stepCopy, stepStop, stepFinal, stepStart}
 	case typeDrain:
 		return []string{stepMoves}
+	case typeFiles:
+		return []string{stepFiles}
 	case typeSnapshot:
 		return []string{stepSnapshot}
 	case typeBackup:
@@ -161,6 +165,7 @@ func describeStep(v *state.View, op *state.VolumeOperation) string {
 		stepVerify:   "checking the standby copy on " + target,
 		stepCheck:    "checking the restored data on " + target,
 		stepDrill:    "starting the service on the restored data on " + target,
+		stepFiles:    "writing the files back",
 		stepStop:     "stopping tasks",
 		stepFinal:    "copying the last changes to " + target,
 		stepStart:    "starting tasks",

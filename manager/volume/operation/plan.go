@@ -205,6 +205,7 @@ func result(v *state.View, op *state.VolumeOperation) string {
 		typeSnapshot: "created snapshot " + op.Snapshot + " of " + what,
 		typeBackup:   "created backup " + op.BackupID + " of " + what,
 		typeRestore:  "restored " + what + " on " + node + " as of " + takenAt,
+		typeFiles:    fmt.Sprintf("restored %q in %s as of %s", op.Path, what, takenAt),
 		typeVerify:   "verified backup " + op.BackupID + " of " + what + " on " + node,
 		typeClone:    "created " + what + " on " + node,
 		typeStandby:  "refreshed the standby copy of " + what + " on " + node,

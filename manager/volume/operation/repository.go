@@ -148,9 +148,6 @@ func (c *Controller) FindBackup(ctx context.Context, pl *Planner, ref string, r 
 	if from == "" {
 		r.Backup = ownID(pl.v, backups, p, r.Backup)
 	}
-	backup, err := selectBackup(pl.v, backups, from, r.Backup)
-	if err == nil && r.Backup == "" {
-		err = checkChoice(backup, namesakes(pl.v, backups, from, ""))
-	}
+	backup, err := chooseBackup(pl.v, backups, from, r.Backup)
 	return found(backup, backups, nodeID), err
 }

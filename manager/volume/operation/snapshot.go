@@ -124,7 +124,8 @@ func (pl *Planner) RemoveSnapshot(ref, name string) error {
 func readerOf(v *state.View, s *state.VolumeSnapshot) *state.VolumeOperation {
 	reads := func(part state.VolumePart) bool { return part.From.ID == s.Location.ID || part.To.ID == s.Location.ID }
 	for op := range v.ActiveVolumeOperations() {
-		if !op.Done && op.Step != stepStart && slices.ContainsFunc(op.Parts, reads) {
+		readsFiles := op.Type == typeFiles && op.Snapshot == s.Name && op.HasVolume(s.VolumeID) && !s.Standby
+		if !op.Done && op.Step != stepStart && (readsFiles || slices.ContainsFunc(op.Parts, reads)) {
 			return op
 		}
 	}

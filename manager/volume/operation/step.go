@@ -119,6 +119,8 @@ func (c *Controller) transfer(ctx context.Context, op *state.VolumeOperation) (r
 	switch op.Step {
 	case stepCopy:
 		return c.copy(ctx, op)
+	case stepFiles:
+		return c.restoreFiles(ctx, op)
 	case stepSnapshot:
 		r, err = agent.Snapshot(ctx, snapshotRequest(v, op), c.report(op, 0))
 		return r, c.onNode(nodeID, err)

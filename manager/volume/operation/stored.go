@@ -195,12 +195,16 @@ func (c *Controller) onAnyNode(ctx context.Context, search bool, call archiverCa
 	return failure
 }
 
-// callArchiver interrupts the call when its node goes down.
 func (c *Controller) callArchiver(ctx context.Context, nodeID string, call archiverCall) error {
 	archiver, ok := c.config.Agent(nodeID).(volumerpc.Archiver)
 	if !ok {
 		return errdefs.ErrNotImplemented
 	}
+	return c.onNode(nodeID, c.whileUp(ctx, nodeID, func(ctx context.Context) error { return call(ctx, archiver) }))
+}
+
+// whileUp interrupts a call when its node goes down.
+func (c *Controller) whileUp(ctx context.Context, nodeID string, call func(context.Context) error) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -209,6 +213,6 @@ func (c *Controller) callArchiver(ctx context.Context, nodeID string, call archi
 		c.await(ctx, time.Time{}, func(v *state.View) bool { return down(v, nodeID) })
 		cancel(apierr.Unavailable("it is down"))
 	})
-	err := call(ctx, archiver)
-	return c.onNode(nodeID, cmp.Or(context.Cause(ctx), err))
+	err := call(ctx)
+	return cmp.Or(context.Cause(ctx), err)
 }

@@ -1,0 +1,143 @@
+package operation
+
+import (
+	"context"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/raftstore/state"
+)
+
+func (a agent) ListFiles(ctx context.Context, _ volumerpc.FilesRequest) (volumespec.FileList, error) {
+	return volumespec.FileList{}, a.call(ctx, "list-files")
+}
+
+func (a agent) ReadFiles(ctx context.Context, _ volumerpc.FilesRequest, _ io.Writer) error {
+	return a.call(ctx, "read-files")
+}
+
+func (a agent) RestoreFiles(ctx context.Context, r volumerpc.FilesRequest, _ volumerpc.Report) (volumerpc.Result, error) {
+	return volumerpc.Result{Bytes: []int64{1024}}, a.call(ctx, "restore-files", func() error {
+		if d := a.w.disks[r.Into.ID]; d == nil || !d.active || d.nodeID != a.nodeID {
+			return errdefs.ErrNotFound.WithMessage("the volume is not on this node")
+		}
+		return nil
+	})
+}
+
+// restoreFiles reads before the plan runs, as the API does.
+func (w *world) restoreFiles(ref string, r volumespec.Files) request {
+	source, err := w.controller().FindFilesToRestore(w.t.Context(), &Planner{v: w.View()}, ref, r)
+	return func(pl *Planner) (*state.VolumeOperation, error) {
+		if err != nil {
+			return nil, err
+		}
+		return pl.RestoreFiles(ref, source)
+	}
+}
+
+// withFiles has the volume db with a backup and the snapshot monday.
+func withFiles(t *testing.T, test func(*world)) {
+	t.Helper()
+	withSets(t, func(w *world) {
+		w.addVolume("db")
+		w.addService("pg", mounts("db"))
+		w.run(backUp("db", toOffsite()))
+		w.run(func(pl *Planner) (*state.VolumeOperation, error) {
+			return pl.Snapshot("db", volumespec.CreateSnapshot{Name: "monday"})
+		})
+		test(w)
+	})
+}
+
+func TestFileRestore(t *testing.T) {
+	ofSnapshot := volumespec.Files{Path: "/a//b/", Snapshot: "monday"}
+	ofBackup := volumespec.Files{Path: "a/b", Repository: new(toOffsite())}
+	move := func(w *world) {
+		w.run(func(pl *Planner) (*state.VolumeOperation, error) { return pl.Move("db", volumespec.Move{Node: "b"}) })
+	}
+	for name, c := range map[string]struct {
+		files  volumespec.Files
+		before func(*world)
+		want   string
+	}{
+		"snapshot":            {files: ofSnapshot, want: `restored "a/b" in db (1KiB) as of`},
+		"backup":              {files: ofBackup, want: `restored "a/b" in db (1KiB) as of`},
+		"backup after a move": {files: ofBackup, before: move, want: `restored "a/b" in db`},
+		"snapshot left behind": {
+			files: ofSnapshot, before: move, want: "snapshot monday is on node a, and volume db is now on b: add --download",
+		},
+		"no path":          {files: volumespec.Files{Snapshot: "monday"}, want: "Path is required"},
+		"path outside":     {files: volumespec.Files{Path: "a/../../b", Snapshot: "monday"}, want: `have no ".."`},
+		"no source":        {files: volumespec.Files{Path: "a"}, want: "exactly one of Snapshot and Repository"},
+		"unknown snapshot": {files: volumespec.Files{Path: "a", Snapshot: "sunday"}, want: "sunday of volume db not found"},
+		"cluster state":    {files: volumespec.Files{Path: "a", Repository: new(toOffsite()), From: volumespec.ClusterState}, want: "is not a volume"},
+		"older node": {
+			files: ofBackup, before: func(w *world) { w.disturb("restore-files", 0, errdefs.ErrNotImplemented) },
+			want: "node a cannot read single files yet: upgrade shoal there",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFiles(t, func(w *world) {
+				if c.before != nil {
+					c.before(w)
+				}
+				before := w.volume("db").Location
+				op, err := w.submit(w.restoreFiles("db", c.files))
+				if err != nil {
+					wantError(t, err, c.want)
+					return
+				}
+				op = w.wait(op)
+				wantError(t, op.Result+op.Error, c.want)
+				if op.Downtime != 0 || w.volume("db").Location.ID != before.ID {
+					t.Errorf("the tasks were stopped for %s, or the volume was replaced", op.Downtime)
+				}
+				w.checkClean()
+				w.checkServing("db", before.NodeID)
+			})
+		})
+	}
+}
+
+func TestFileRestoreNeedsTheFeatureLevel(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.addVolume("db")
+		_, err := w.submit(w.restoreFiles("db", volumespec.Files{Path: "a", Repository: new(toOffsite())}))
+		wantError(t, err, "shoal cluster finalize")
+	})
+}
+
+func TestFileRestoreHoldsItsVolumeAndSurvivesItsLeader(t *testing.T) {
+	withFiles(t, func(w *world) {
+		w.disturb("restore-files", time.Minute, nil)
+		op := w.start(w.restoreFiles("db", volumespec.Files{Path: "a", Snapshot: "monday"}))
+		elapse(time.Second)
+		_, err := w.submit(func(pl *Planner) (*state.VolumeOperation, error) { return pl.Move("db", volumespec.Move{Node: "b"}) })
+		wantError(t, err, "has a file-restore in progress")
+		_, err = w.submit(func(pl *Planner) (*state.VolumeOperation, error) { return nil, pl.RemoveSnapshot("db", "monday") })
+		wantError(t, err, "is in use by a file-restore")
+		w.locked(func() { w.depose() })
+		wantError(t, w.wait(op).Result, "restored")
+		w.checkClean()
+	})
+}
+
+func TestFilesOfARemovedVolumeCanBeListed(t *testing.T) {
+	withFiles(t, func(w *world) {
+		w.locked(func() { agent{w: w}.store(volumerpc.Origin{}, "gone", time.Now(), backup{}) })
+		c := w.controller()
+		source, err := c.FindFiles(w.t.Context(), &Planner{v: w.View()}, "gone", volumespec.Files{Path: "/", Repository: new(toOffsite())})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if list, err := c.ListFiles(w.t.Context(), source); err != nil || list.Source != "backup "+w.listed("gone")[0].ID {
+			t.Errorf("listed %+v, %v", list, err)
+		}
+	})
+}
