@@ -72,6 +72,9 @@ func Restore(r Replica, backup *state.View, first *state.Node) (era uint64, err 
 	if err := draft.Add(unheard(backup, r.NodeID)); err != nil {
 		return 0, err
 	}
+	if err := draft.Add(awaitTasks(draft.View())); err != nil {
+		return 0, err
+	}
 	now := time.Now().UTC()
 	if err := operation.CancelAll(draft, now); err != nil {
 		return 0, err
@@ -80,6 +83,9 @@ func Restore(r Replica, backup *state.View, first *state.Node) (era uint64, err 
 		return 0, err
 	}
 	next := nextEra(backup.Cluster(), now)
+	if backup.HasLevel(state.LevelAdoption) {
+		next.RestoredAt = now
+	}
 	err = raftstore.Restore(r.config(), draft.View(), func(v *state.View) (changes []state.Change, _ error) {
 		if first != nil {
 			changes = append(changes, state.Put(first))
@@ -120,6 +126,19 @@ func unheard(v *state.View, nodeID string) (changes []state.Change) {
 		}
 		next := *n
 		next.Status.State = swarm.NodeStateUnknown
+		changes = append(changes, state.Put(&next))
+	}
+	return changes
+}
+
+// awaitTasks has the dispatcher adopt the tasks that the nodes have started since the backup.
+func awaitTasks(v *state.View) (changes []state.Change) {
+	if !v.HasLevel(state.LevelAdoption) {
+		return nil
+	}
+	for n := range v.Nodes() {
+		next := *n
+		next.AwaitsTasks = true
 		changes = append(changes, state.Put(&next))
 	}
 	return changes

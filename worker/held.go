@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -32,7 +33,8 @@ type specKey struct {
 // held is what the worker has been assigned, with its own statuses. It is safe
 // for concurrent use.
 type held struct {
-	dirty chan struct{} // holds one token while the disk is behind
+	dirty     chan struct{} // holds one token while the disk is behind
+	hasRecord bool          // it has started from a memory
 
 	mu    sync.Mutex
 	known map[string]assignment.Task
@@ -42,7 +44,7 @@ type held struct {
 }
 
 func newHeld(m memory) *held {
-	h := &held{dirty: make(chan struct{}, 1), known: map[string]assignment.Task{}, mgrs: m.Managers}
+	h := &held{dirty: make(chan struct{}, 1), known: map[string]assignment.Task{}, mgrs: m.Managers, hasRecord: len(m.Managers) > 0}
 	specs := map[specKey]*assignment.Spec{}
 	for i := range m.Specs {
 		specs[specKey{m.Specs[i].ServiceID, m.Specs[i].Revision}] = &m.Specs[i]
@@ -100,6 +102,7 @@ func (h *held) apply(down assignment.Down) (tasks []assignment.Task, complete bo
 	for _, t := range down.Tasks {
 		if t.Spec == nil {
 			t.Spec = before[t.ID].Spec
+			t.Revision = cmp.Or(t.Revision, before[t.ID].Revision)
 		}
 		h.known[t.ID] = t
 	}
@@ -150,6 +153,23 @@ func (h *held) index() (uint64, []string) {
 		return 0, nil
 	}
 	return h.at, slices.Sorted(maps.Keys(h.known))
+}
+
+// remembered returns the tasks of an earlier life until a manager has sent the current ones. It is nil
+// without a record of them, because containers may be running all the same.
+func (h *held) remembered() *assignment.Held {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.full || !h.hasRecord {
+		return nil
+	}
+	report := &assignment.Held{}
+	for _, t := range h.tasksLocked() {
+		if t.Desired < taskstate.Shutdown {
+			report.Tasks = append(report.Tasks, assignment.HeldTask{Task: t, SpecSum: t.Spec.Sum()})
+		}
+	}
+	return report
 }
 
 func (h *held) setStatus(taskID string, s taskstate.Status) {

@@ -261,6 +261,7 @@ func (w *Worker) sessionConfig() session.Config {
 	c := w.cfg.Session
 	c.NodeID, c.Log, c.Registerer = w.cfg.NodeID, w.log, w.cfg.Registerer
 	c.Describe, c.Held, c.Apply, c.Values, c.Peers = w.describe, w.held.index, w.apply, w.values.ids, w.peers
+	c.Remembered = w.held.remembered
 	c.OnSession = w.onSession
 	c.OnRefused = w.onRefused
 	given, told := c.Managers, c.OnManagers

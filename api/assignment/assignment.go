@@ -49,7 +49,7 @@ type Task struct {
 	ID          string `json:"id"`
 	ServiceID   string `json:"serviceID"`
 	ServiceName string `json:"serviceName"`
-	Revision    uint64 `json:"revision"`
+	Revision    uint64 `json:"revision"`       // 0: the worker keeps the spec that it has
 	Slot        int    `json:"slot,omitempty"` // 0 for global services
 	// Job means that the task belongs to a job, whose slots count from 0.
 	Job bool `json:"job,omitempty"`
@@ -200,6 +200,8 @@ type Hello struct {
 	Patient bool `json:"patient,omitempty"`
 	// Capabilities are the worker's [Capabilities]. Version 0.1.0 reports none.
 	Capabilities []string `json:"capabilities,omitempty"`
+	// Held is set until the worker has had its first assignments, if it has a record of its earlier ones.
+	Held *Held `json:"held,omitempty"`
 }
 
 // Down is one line from a manager. A line with nothing set is a heartbeat.

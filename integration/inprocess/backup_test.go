@@ -76,6 +76,52 @@ func TestABackupIsRestoredInPlace(t *testing.T) {
 	worker.stillRuns(there)
 }
 
+// The services are updated after the backup, so it has none of their running tasks.
+func TestARestoreReplacesNewerTasksOneAtATime(t *testing.T) {
+	t.Parallel()
+	c := form(t, 1, 2)
+	manager := c.machines[0]
+	must := func(line string) {
+		t.Helper()
+		if out, code := manager.shoal(strings.Fields(line)...); code != 0 {
+			t.Fatalf("%s: %d, %s", line, code, out)
+		}
+	}
+	const create = "service create --no-resolve-image --replicas 3 --update-monitor 10ms -e VERSION=old --name "
+	must(create + "web web:1")
+	must(create + "same web:1")
+	file, keyFile := c.backup(manager)
+	must("service update --env-add VERSION=new web")
+	must("service update --env-add VERSION=new same")
+	must("service update --env-add VERSION=old same")
+	running := func(service string) (ids []string) {
+		for _, m := range c.machines {
+			for _, container := range m.running() {
+				if container.Labels["com.docker.swarm.service.name"] == service {
+					ids = append(ids, container.ID)
+				}
+			}
+		}
+		return ids
+	}
+	web, same := running("web"), running("same")
+
+	must("restore --key-file " + keyFile + " " + file)
+	fewest := len(web)
+	harness.WaitFor(t, "the tasks of the restored spec", func() (string, bool) {
+		now := running("web")
+		fewest = min(fewest, len(now))
+		return fmt.Sprint(now), len(now) == 3 && !slices.ContainsFunc(now, func(id string) bool { return slices.Contains(web, id) })
+	})
+	if fewest < 2 {
+		t.Errorf("only %d of 3 tasks were running", fewest)
+	}
+	c.converged(manager, "web", 3)
+	if now := running("same"); !slices.Equal(slices.Sorted(slices.Values(now)), slices.Sorted(slices.Values(same))) {
+		t.Errorf("the tasks that have the restored spec were replaced: %q, now %q", same, now)
+	}
+}
+
 // backup saves the state and its key.
 func (c *cluster) backup(via *machine) (file, keyFile string) {
 	c.t.Helper()

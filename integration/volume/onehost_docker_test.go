@@ -13,4 +13,5 @@ func TestOneHost(t *testing.T) {
 	s := harness.FormSite(t, 1, 1)
 	s.Alone(t, "AnotherClass", databaseMovesToAnotherClass)
 	s.Alone(t, "HealthChecks", healthChecksBetweenSnapshots)
+	s.Alone(t, "ClusterRestore", restoreReplacesReplicasInTurn)
 }

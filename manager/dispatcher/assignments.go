@@ -157,7 +157,9 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 				task.Networks[i].RoutesOnly = n.Ingress && !state.Publishes(&r.Spec)
 			}
 			key := specKey{t.ServiceID, t.Revision}
-			if full, had := sent[key]; !had || pulls[key] && !full {
+			if t.Outdated {
+				task.Revision = 0
+			} else if full, had := sent[key]; !had || pulls[key] && !full {
 				sent[key] = pulls[key] || r.RegistryAuth == ""
 				line.Specs = append(line.Specs, withPortProbe(specOf(r.Effective(), pulls[key]), v.Service(t.ServiceID), v.Node(t.NodeID)))
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 )
 
@@ -55,6 +56,10 @@ type Opened struct {
 	TunnelKey []byte `json:"tunnelKey,omitempty"`
 	// Capabilities replace the stored ones, so a downgraded worker loses them.
 	Capabilities []string `json:"capabilities,omitempty"`
+	// Held is that of the hello, if the state awaits the node's tasks.
+	Held *assignment.Held `json:"held,omitempty"`
+	// OfEarlierEra means that the worker is about to restart, and reports its tasks only then.
+	OfEarlierEra bool `json:"ofEarlierEra,omitempty"`
 }
 
 // Alive is the newest sign of life of a session.

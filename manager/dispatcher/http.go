@@ -109,8 +109,12 @@ func (d *Dispatcher) open(r *http.Request, s *session) error {
 	x := Opened{
 		NodeID: s.nodeID, Boot: s.hello.Boot, Addr: nodeAddr(s.hello.Addr, r.RemoteAddr), DataPathAddr: s.hello.DataPathAddr,
 		Description: s.hello.Description, TunnelKey: s.hello.TunnelKey, Capabilities: s.hello.Capabilities,
-		OtherAddrs: otherAddrs(&s.hello, r.RemoteAddr),
+		OtherAddrs: otherAddrs(&s.hello, r.RemoteAddr), OfEarlierEra: s.hello.Era < d.era(),
 	}
+	if awaitsTasks(d.cfg.Store.View(), s.nodeID) {
+		x.Held = s.hello.Held
+	}
+	s.hello.Held = nil // the session keeps its hello
 	var err error
 	if s.granted, err = d.outbox.grant(ctx, x); err != nil {
 		return err

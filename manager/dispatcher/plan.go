@@ -48,6 +48,7 @@ func applyOpened(n *state.Node, o Opened, now time.Time) {
 	if n.Boot != o.Boot {
 		n.Boot, n.BootedAt, n.Restarting = o.Boot, now.UTC().Round(0), false
 	}
+	n.AwaitsTasks = n.AwaitsTasks && o.OfEarlierEra
 	if len(o.TunnelKey) > 0 {
 		n.TunnelKey = o.TunnelKey
 	}

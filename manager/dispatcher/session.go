@@ -19,6 +19,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/internal/backoff"
+	"shoal/internal/taskstate"
 	"shoal/internal/wakeup"
 )
 
@@ -176,13 +177,21 @@ func (s *session) noteApplied(up assignment.Up) {
 func (s *session) item(up assignment.Up) statusItem {
 	item := statusItem{session: s, seq: up.Seq, statuses: make([]Status, len(up.Statuses))}
 	for i, u := range up.Statuses {
-		u.Status.Message, u.Status.Err = clip(u.Status.Message), clip(u.Status.Err)
-		if r := u.Status.Restart; r != nil {
-			r.Container, r.Err = clip(r.Container), clip(r.Err)
-		}
-		item.statuses[i] = Status{NodeID: s.nodeID, TaskID: u.TaskID, Status: u.Status}
+		item.statuses[i] = Status{NodeID: s.nodeID, TaskID: u.TaskID, Status: clipped(u.Status)}
 	}
 	return item
+}
+
+// clipped returns a worker's status with its texts cut.
+func clipped(s taskstate.Status) taskstate.Status {
+	s.Message = clip(s.Message)
+	s.Err = clip(s.Err)
+	if s.Restart != nil {
+		s.Restart = new(*s.Restart)
+		s.Restart.Container = clip(s.Restart.Container)
+		s.Restart.Err = clip(s.Restart.Err)
+	}
+	return s
 }
 
 // clip cuts a text that is longer than anybody reads.

@@ -34,7 +34,7 @@ func needed(v *state.View, nodeID, taskID string) []string {
 		return nil
 	}
 	r := v.Revision(t.ServiceID, t.Revision)
-	if r == nil {
+	if r == nil || t.Outdated { // a node must not get the secrets of a service by claiming to run it
 		return nil
 	}
 	return slices.Collect(state.ValuesOf(&r.Spec))

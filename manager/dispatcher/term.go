@@ -84,7 +84,11 @@ func (d *Dispatcher) Report(ctx context.Context, b Batch) (Answer, error) {
 	began := time.Now()
 	h := t.ledger.hear(d.cfg.Store.View(), b, began)
 	answer := Answer{Refused: h.refused, Term: t.name}
-	if err := d.storeNodes(ctx, h.opened, b.Descriptions, h.revived); err != nil {
+	err := d.storeAdoptions(ctx, h.opened)
+	if err == nil {
+		err = d.storeNodes(ctx, h.opened, b.Descriptions, h.revived)
+	}
+	if err != nil {
 		if time.Since(began) > stallAfter {
 			// No session can open while commits time out, so missing heartbeats prove nothing.
 			t.ledger.excuse(time.Now().Add(reconnectGrace))

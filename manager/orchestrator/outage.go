@@ -72,7 +72,8 @@ func (p *planner) settleStranded(s *slot, t *state.Task) {
 // isReserve reports whether next is a replacement for t that has not been allowed to start.
 // Revisions differ without an update, for example after the service was scaled.
 func (p *planner) isReserve(next, t *state.Task) bool {
-	isEquivalent := next.Revision == t.Revision || !p.dirty(t) && !p.dirty(next)
+	hasSameSpec := next.Revision == t.Revision && !t.Outdated
+	isEquivalent := hasSameSpec || !p.dirty(t) && !p.dirty(next)
 	return next.Desired == taskstate.Ready && isEquivalent && !next.Status.State.Terminal()
 }
 

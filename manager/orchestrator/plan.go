@@ -108,6 +108,9 @@ func plan(v *state.View, serviceID string, born, now time.Time, newID func() str
 	if p.svc.Stopped && !converge.IsJob(&p.svc.Spec) && p.stopWithStack(slots) { // package cron stops the runs of jobs
 		return p.outcome()
 	}
+	if p.awaitsReports() {
+		return p.outcome()
+	}
 	p.stopRetired(slots)
 	switch {
 	case p.svc.Rollout.TwoSets():
@@ -254,7 +257,7 @@ func (p *planner) update(slots []*slot) {
 		if p.full() {
 			break
 		}
-		if !p.mustWait(slots[i]) {
+		if !p.mustWait(slots[i]) && !p.awaitsVolumeReports(slots[i]) {
 			p.renew(slots[i])
 		}
 	}
@@ -298,7 +301,7 @@ func (p *planner) madeByUpdate(s *slot) (made []*state.Task) {
 	succeeds := false
 	for _, t := range s.tasks {
 		switch {
-		case p.difference(t.Revision) != state.DiffersNot || p.asksInVain(t):
+		case p.differenceOf(t) != state.DiffersNot || p.asksInVain(t):
 			succeeds, made = true, slices.DeleteFunc(made, func(t *state.Task) bool { return !wanted(t) })
 		case succeeds && (p.sinceUpdate(t) || wanted(t) && !t.Status.State.Terminal() && !t.Status.Available()):
 			made = append(made, t)
@@ -340,7 +343,7 @@ func (p *planner) slotDirty(s *slot) bool {
 // dirty reports whether t must be replaced to serve for the service's spec. A
 // change of placement alone spares tasks on nodes that the new one allows.
 func (p *planner) dirty(t *state.Task) bool {
-	switch p.difference(t.Revision) {
+	switch p.differenceOf(t) {
 	case state.Differs:
 		return true
 	case state.DiffersInPlacement:
@@ -365,7 +368,12 @@ func (p *planner) asksInVain(t *state.Task) bool {
 	return r != nil && r.RegistryAuth != p.svc.RegistryAuth
 }
 
-func (p *planner) difference(revision uint64) state.Difference {
+// differenceOf compares the spec of a task with the service's.
+func (p *planner) differenceOf(t *state.Task) state.Difference {
+	if t.Outdated {
+		return state.Differs
+	}
+	revision := t.Revision
 	if revision == p.svc.Revision {
 		return state.DiffersNot
 	}

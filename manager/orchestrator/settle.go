@@ -24,6 +24,7 @@ const stopWait = time.Minute
 // successors start when they may, and what another task has replaced stops.
 // Tasks that linger come last: what they do depends on what the others come to.
 func (p *planner) settle(s *slot) {
+	p.dropSuperseded(s)
 	p.settleMoves(s)
 	p.settleReturn(s)
 	p.stopRejected(s)

@@ -121,8 +121,11 @@ func (j *judge) tasks(yield func(*converge.Task) bool) {
 // fresh reports whether t serves for the service's spec. Where only the
 // placement differs, the orchestrator moves what has to move at once.
 func (j *judge) fresh(t *state.Task) bool {
-	if t.Revision == j.service.Revision || j.view.Partitioned(j.service, t.Slot) {
+	if j.view.Partitioned(j.service, t.Slot) {
 		return true
+	}
+	if t.Outdated || t.Revision == j.service.Revision {
+		return !t.Outdated
 	}
 	same, known := j.same[t.Revision]
 	if !known {

@@ -80,8 +80,11 @@ func (j *taskJoin) UpToDate(t *state.Task) bool {
 	if s == nil || s.RoleOf(t) != rollout.Active { // so that Docker's clients wait for the promotion
 		return false
 	}
-	if t.Revision == s.Revision || j.view.Partitioned(s, t.Slot) {
+	if j.view.Partitioned(s, t.Slot) {
 		return true
+	}
+	if t.Outdated || t.Revision == s.Revision {
+		return !t.Outdated
 	}
 	switch j.compare(s, t.Revision) {
 	case state.DiffersNot:

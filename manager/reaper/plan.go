@@ -166,7 +166,7 @@ func (w *witness) outdated(t *state.Task) bool {
 		old = w.view.DifferenceOf(w.service, t.Revision) != state.DiffersNot
 		w.old[t.Revision] = old
 	}
-	return old
+	return old || t.Outdated
 }
 
 // needs reports whether task i is evidence: it is the last one before the update, or the
@@ -196,7 +196,7 @@ func (w *witness) replaced(tasks []*state.Task, i int) bool {
 // either: it has to know that the slot is being replaced.
 func precedes(tasks []*state.Task, i int) bool {
 	last := tasks[len(tasks)-1]
-	other := func(t *state.Task) bool { return t.Revision != last.Revision }
+	other := func(t *state.Task) bool { return t.Revision != last.Revision || t.Outdated }
 	starts := last.Desired <= taskstate.Complete && !last.Status.State.Terminal() && !last.Status.Available()
 	return starts && other(tasks[i]) && !slices.ContainsFunc(tasks[i+1:], other)
 }

@@ -79,6 +79,8 @@ type Cluster struct {
 	Rebuilding bool `json:",omitempty" level:"3"`
 	// ConfirmedEpoch is the last Era in which an admin has reviewed the credentials.
 	ConfirmedEpoch uint64 `json:",omitempty" level:"5"`
+	// RestoredAt is when the state was last restored from a backup. Objects that were created earlier come from that.
+	RestoredAt time.Time `json:",omitzero" level:"5"`
 }
 
 // Kind implements Object.

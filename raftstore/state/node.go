@@ -69,7 +69,12 @@ type Node struct {
 	DownAfter time.Duration `json:",omitempty" level:"4"`
 	// Reachable says whether the heartbeats of a ready node arrive. Read it through Connection.
 	Reachable *bool `json:",omitempty" level:"5"`
+	// AwaitsTasks means that the node has not reported its tasks since the cluster was restored.
+	AwaitsTasks bool `json:",omitempty" level:"5"`
 }
+
+// LevelAdoption is the feature level from which a restored cluster adopts the tasks that its nodes run.
+const LevelAdoption = 5
 
 // Connection is what the leader knows of a node's daemon.
 type Connection int

@@ -107,6 +107,9 @@ func (c *connection) hello(ctx context.Context) assignment.Hello {
 		Capabilities: cfg.Capabilities,
 	}
 	_, h.Managed = cfg.Held()
+	if cfg.Remembered != nil {
+		h.Held = cfg.Remembered()
+	}
 	if cfg.LocalAddrs != nil {
 		h.LocalAddrs = cfg.LocalAddrs()
 	}

@@ -84,6 +84,8 @@ type Config struct {
 	// Values returns the ids of the secrets and configs that the worker has. nil:
 	// it has none.
 	Values func() []string
+	// Remembered returns Hello.Held. It is optional.
+	Remembered func() *assignment.Held
 	// Peers returns the sum of the peers that the worker knows, empty if it knows
 	// none. nil: so it is.
 	Peers func() string

@@ -1,0 +1,206 @@
+package dispatcher
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"shoal/api/assignment"
+	"shoal/api/converge"
+	"shoal/internal/taskstate"
+	"shoal/manager/controller"
+	"shoal/raftstore/state"
+)
+
+// A restored state lacks the tasks that have started since its backup. If their nodes dropped them,
+// a service that was updated meanwhile would lose all its tasks at once. So each node reports its
+// tasks before it gets its first assignments, and they are added to the state.
+
+const messageNotHeld = "it ended before the cluster was restored"
+
+// adoptionsAtOnce is how many nodes share one update.
+const adoptionsAtOnce = 8
+
+func (d *Dispatcher) storeAdoptions(ctx context.Context, opened []Opened) error {
+	reports := slices.DeleteFunc(slices.Clone(opened), func(o Opened) bool { return o.Held == nil })
+	return controller.Isolate(ctx, reports, func(batch []Opened) (int, error) {
+		batch = batch[:min(len(batch), adoptionsAtOnce)]
+		return len(batch), d.cfg.Store.Update(ctx, func(v *state.View) ([]state.Change, error) {
+			return planAdoptions(v, batch, time.Now().UTC().Round(0))
+		})
+	}, func(o Opened, err error) {
+		d.cfg.Log.Error("failed to adopt the tasks of a node; they are stopped", "node", o.NodeID, "error", err)
+	})
+}
+
+// adoption collects the changes to tasks. Each step sees those before it.
+type adoption struct {
+	draft   *state.Draft
+	now     time.Time
+	changes []state.Change
+}
+
+func planAdoptions(v *state.View, reports []Opened, now time.Time) ([]state.Change, error) {
+	a := &adoption{draft: state.NewDraft(v), now: now}
+	for _, o := range reports {
+		if !awaitsTasks(v, o.NodeID) {
+			continue
+		}
+		if err := a.takeReport(o.NodeID, o.Held.Tasks); err != nil {
+			return nil, err
+		}
+	}
+	return a.changes, nil
+}
+
+func awaitsTasks(v *state.View, nodeID string) bool {
+	n := v.Node(nodeID)
+	return n != nil && n.AwaitsTasks
+}
+
+func (a *adoption) put(t *state.Task) error {
+	a.changes = append(a.changes, state.Put(t))
+	return a.draft.Add([]state.Change{state.Put(new(*t))})
+}
+
+func (a *adoption) takeReport(nodeID string, held []assignment.HeldTask) error {
+	isHeld := map[string]bool{}
+	for _, h := range held {
+		isHeld[h.ID] = true
+	}
+	v := a.draft.View()
+	for _, t := range slices.Collect(v.TasksOfNode(nodeID)) {
+		isWanted := assigned(t) && t.Desired < taskstate.Shutdown && !t.Status.State.Terminal()
+		if !isWanted || isHeld[t.ID] || !isAdopting(v.Service(t.ServiceID)) {
+			continue
+		}
+		if err := a.giveUp(t); err != nil {
+			return err
+		}
+	}
+	for _, h := range held {
+		if err := a.adopt(nodeID, h); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// giveUp ends a task of the backup at once. Until its worker has looked for its container, it would seem to fill its slot.
+func (a *adoption) giveUp(t *state.Task) error {
+	next := *t
+	next.Status.State = taskstate.Shutdown
+	next.Status.At = a.now
+	next.Status.Message = messageNotHeld
+	return a.put(&next)
+}
+
+// isAdopting reports whether a rolling update can replace the tasks of s, which may be nil.
+func isAdopting(s *state.Service) bool {
+	return s != nil && s.OneOff == nil && !converge.IsJob(&s.Spec) && !s.Rollout.TwoSets()
+}
+
+func (a *adoption) adopt(nodeID string, h assignment.HeldTask) error {
+	t := adoptedTask(a.draft.View(), nodeID, h)
+	if t == nil {
+		return nil
+	}
+	for _, network := range t.Networks {
+		for _, addr := range network.Addrs {
+			if isFree, err := a.freeAddr(t, addr.Addr()); err != nil || !isFree {
+				return err
+			}
+		}
+	}
+	t.CreatedAt = a.now // as the update will stamp it
+	return a.put(t)
+}
+
+// freeAddr reports whether t can keep an address. A task of the backup that has it must have ended since.
+func (a *adoption) freeAddr(t *state.Task, addr netip.Addr) (bool, error) {
+	v := a.draft.View()
+	for _, other := range slices.Collect(v.TasksOfAddr(addr)) {
+		if isNewer(v, other) || !awaitsTasks(v, other.NodeID) {
+			return false, nil
+		}
+		if err := a.giveUp(other); err != nil {
+			return false, err
+		}
+	}
+	v = a.draft.View()
+	owner := v.ServiceOfAddr(addr)
+	isStatic := owner != nil && owner.ID == t.ServiceID && len(owner.StaticAddrs) > 0
+	return isStatic || !v.AddrUsed(addr), nil
+}
+
+// isNewer reports whether t was not in the backup.
+func isNewer(v *state.View, t *state.Task) bool { return !t.CreatedAt.Before(v.Cluster().RestoredAt) }
+
+// adoptedTask returns the record for a task that a worker runs, or nil if the task has to stop.
+func adoptedTask(v *state.View, nodeID string, h assignment.HeldTask) *state.Task {
+	s := v.Service(h.ServiceID)
+	isRunning := h.Status.State == taskstate.Running && h.Desired == taskstate.Running
+	if !isRunning || v.Task(h.ID) != nil || !isAdopting(s) {
+		return nil
+	}
+	t := &state.Task{
+		ID: h.ID, ServiceID: s.ID, Revision: s.Revision, Slot: h.Slot, NodeID: nodeID, Desired: taskstate.Running,
+		GenericResources: h.GenericResources, UsedBinds: h.UsedBinds, Networks: adoptedNetworks(v, h.Networks),
+	}
+	revision := v.Revision(s.ID, s.Revision)
+	hasValidSlot := t.Slot >= 0 && (t.Slot == 0) == (s.Spec.Mode.Global != nil)
+	if revision == nil || !hasValidSlot || isReplaced(v, t) || !adoptVolumes(v, t, h.Volumes) {
+		return nil
+	}
+	t.Outdated = h.SpecSum != new(specOf(revision.Effective(), false)).Sum()
+	status := clipped(h.Status)
+	status.At = status.At.UTC().Round(0)
+	noteRunning(v, t, status)
+	t.Status = v.StorableStatus(status)
+	return t
+}
+
+// isReplaced reports whether the slot of t has got another task since the restore, because its node has come late.
+func isReplaced(v *state.View, t *state.Task) bool {
+	for other := range v.TasksOfSlot(t.ServiceID, t.Slot) {
+		isInSlot := t.Slot != 0 || other.NodeID == t.NodeID
+		if isInSlot && other.Desired < taskstate.Shutdown && isNewer(v, other) {
+			return true
+		}
+	}
+	return false
+}
+
+// adoptedNetworks leaves out those that were created after the backup.
+func adoptedNetworks(v *state.View, held []assignment.TaskNetwork) (networks []state.TaskNetwork) {
+	for _, on := range held {
+		if n := v.Network(on.NetworkID); n != nil {
+			networks = append(networks, state.TaskNetwork{NetworkID: n.ID, Addrs: on.Addrs, NodeLocal: n.NodeLocal})
+		}
+	}
+	return networks
+}
+
+// adoptVolumes binds t to the volumes that the state has. It reports false if one has moved or was replaced
+// since the backup, because it is not known yet which copy is the current one.
+func adoptVolumes(v *state.View, t *state.Task, held []assignment.Volume) bool {
+	for _, mounted := range held {
+		if mounted.Label == nil {
+			return false
+		}
+		p := v.PersistentVolume(mounted.Label.VolumeID)
+		if p == nil {
+			continue
+		}
+		isHere := p.Location.NodeID == "" || p.Location.NodeID == t.NodeID
+		if !p.Live() || p.Location.ID != mounted.Location.ID || !isHere {
+			return false
+		}
+		t.Volumes = append(t.Volumes, state.TaskVolume{
+			Source: mounted.Source, VolumeID: p.ID, LocationID: p.Location.ID,
+			ReadOnly: mounted.ReadOnly, Exclusive: mounted.Exclusive, Leased: mounted.Leased,
+		})
+	}
+	return true
+}

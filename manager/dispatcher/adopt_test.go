@@ -1,0 +1,129 @@
+package dispatcher
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/api/assignment"
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
+)
+
+// restoredStore has the service web, whose tasks old1 and old2 ran on n1 and n2 at the backup.
+func restoredStore() *statetest.Store {
+	awaited := func(n *state.Node) { n.AwaitsTasks = true }
+	secret := statetest.Secret("s1", "password", 1)
+	service, revision := statetest.Service("web", 2, statetest.Uses(secret))
+	network := &state.Network{}
+	network.ID = "net"
+	store := statetest.New(
+		&state.Cluster{FeatureLevel: state.Level}, statetest.Node("n1", awaited), statetest.Node("n2", awaited), secret, service, revision, network,
+		&state.PersistentVolume{ID: "v1", Name: "data", Phase: volumespec.Ready, Location: volumespec.Location{ID: "l1", NodeID: "n1"}},
+	)
+	for slot := 1; slot <= 2; slot++ {
+		store.Put(statetest.Task(fmt.Sprint("old", slot), "web", slot, fmt.Sprint("n", slot), statetest.Observed(taskstate.Running), func(t *state.Task) {
+			t.Networks = []state.TaskNetwork{{NetworkID: "net", Addrs: address(slot)}}
+		}))
+	}
+	cluster := *store.View().Cluster()
+	cluster.RestoredAt = store.View().Task("old2").CreatedAt.Add(time.Nanosecond)
+	store.Put(&cluster)
+	return store
+}
+
+func address(host int) []netip.Prefix {
+	return []netip.Prefix{netip.MustParsePrefix(fmt.Sprintf("10.0.0.%d/24", host))}
+}
+
+func newerTask() assignment.HeldTask {
+	return assignment.HeldTask{SpecSum: "of a later revision", Task: assignment.Task{
+		ID: "new", ServiceID: "web", Revision: 7, Slot: 1, Desired: taskstate.Running, Status: taskstate.Status{State: taskstate.Running},
+		Networks: []assignment.TaskNetwork{{NetworkID: "net", Addrs: address(9)}, {NetworkID: "created later"}},
+	}}
+}
+
+func TestWhichTasksAreAdopted(t *testing.T) {
+	type edit = func(*statetest.Store, *assignment.HeldTask)
+	mounting := func(volumeID, locationID string) edit {
+		return func(_ *statetest.Store, h *assignment.HeldTask) {
+			h.Volumes = []assignment.Volume{{Location: volumespec.Location{ID: locationID}, Label: &volumerpc.Label{VolumeID: volumeID}}}
+		}
+	}
+	const adopted, dropped = "old1:shutdown new:outdated", "old1:shutdown"
+	for name, c := range map[string]struct {
+		edit edit
+		want string
+	}{
+		"of a later spec": {func(*statetest.Store, *assignment.HeldTask) {}, adopted},
+		"of the restored spec": {func(s *statetest.Store, h *assignment.HeldTask) {
+			h.SpecSum = new(specOf(s.View().Revision("web", 1), false)).Sum()
+		}, "old1:shutdown new:running"},
+		"in the backup":        {func(_ *statetest.Store, h *assignment.HeldTask) { h.ID = "old1" }, ""},
+		"of another node":      {func(_ *statetest.Store, h *assignment.HeldTask) { h.ID = "old2" }, dropped},
+		"of a newer service":   {func(_ *statetest.Store, h *assignment.HeldTask) { h.ServiceID = "late" }, dropped},
+		"still starting":       {func(_ *statetest.Store, h *assignment.HeldTask) { h.Status.State = taskstate.Starting }, dropped},
+		"without a slot":       {func(_ *statetest.Store, h *assignment.HeldTask) { h.Slot = 0 }, dropped},
+		"on the same volume":   {mounting("v1", "l1"), adopted + "+v1"},
+		"on a newer volume":    {mounting("v2", "l2"), adopted},
+		"on a replaced volume": {mounting("v1", "l2"), dropped},
+		"with a reused address": {
+			func(_ *statetest.Store, h *assignment.HeldTask) { h.Networks[0].Addrs = address(2) }, "old1:shutdown old2:shutdown new:outdated",
+		},
+		"with an address in use": {func(s *statetest.Store, h *assignment.HeldTask) {
+			h.Networks[0].Addrs = address(2)
+			s.Put(statetest.Node("n2"))
+		}, dropped},
+		"its slot was filled meanwhile": {func(s *statetest.Store, _ *assignment.HeldTask) { s.Put(statetest.Task("next", "web", 1, "n2")) }, dropped},
+		"its node has reported before":  {func(s *statetest.Store, _ *assignment.HeldTask) { s.Put(statetest.Node("n1")) }, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			store, task := restoredStore(), newerTask()
+			c.edit(store, &task)
+			changes, err := planAdoptions(store.View(), []Opened{{NodeID: "n1", Held: &assignment.Held{Tasks: []assignment.HeldTask{task}}}}, time.Now())
+			var got []string
+			for _, change := range changes {
+				task := change.Object().(*state.Task)
+				text := task.ID + ":" + task.Status.State.String()
+				if task.Outdated {
+					text = task.ID + ":outdated"
+				}
+				for _, v := range task.Volumes {
+					text += "+" + v.VolumeID
+				}
+				got = append(got, text)
+			}
+			if err != nil || strings.Join(got, " ") != c.want {
+				t.Errorf("got %q, %v, want %q", got, err, c.want)
+			}
+		})
+	}
+}
+
+func TestAnOutdatedTaskGetsNeitherSpecNorSecrets(t *testing.T) {
+	store := restoredStore()
+	changes, err := planAdoptions(store.View(), []Opened{{NodeID: "n1", Held: &assignment.Held{Tasks: []assignment.HeldTask{newerTask()}}}}, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := apply(t, store, changes)
+	var line assignment.Down
+	delta{"new": v.Task("new")}.write(v, &line, map[specKey]bool{}, nil)
+	newShelf(nil).write(v, "n1", &line, nil, true)
+	if len(line.Tasks) != 1 || line.Tasks[0].Revision != 0 || len(line.Specs)+len(line.Values) > 0 {
+		t.Errorf("the node gets %+v", line)
+	}
+}
+
+func TestOnlyASessionOfThisEraEndsTheWaitForTasks(t *testing.T) {
+	store := restoredStore()
+	v := apply(t, store, planNodes(store.View(), []Opened{{NodeID: "n1"}, {NodeID: "n2", OfEarlierEra: true}}, nil, nil, epoch))
+	if awaitsTasks(v, "n1") || !awaitsTasks(v, "n2") {
+		t.Errorf("n1 is awaited: %t, n2: %t", awaitsTasks(v, "n1"), awaitsTasks(v, "n2"))
+	}
+}
