@@ -26,6 +26,9 @@ func (p *Planner) Deploy(d appspec.Deploy) (result appspec.Result, err error) {
 	if err := p.claimStack(d.TakeOwnership); err != nil {
 		return result, err
 	}
+	if err := p.checkRenamedVolumes(&d.Content.Spec); err != nil {
+		return result, err
+	}
 	if result.Plan, err = p.preview(&d.Content, stackspec.Deploy{Spec: d.Content.Spec, Plan: d.Plan}); err != nil {
 		return result, err
 	}
