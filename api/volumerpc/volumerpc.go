@@ -96,6 +96,9 @@ type Label struct {
 	AnonymousPath string `json:",omitempty"`
 }
 
+// AnonymousPrefix starts the IDs of the locations that were anonymous volumes. A node may delete one of them from the trash itself.
+const AnonymousPrefix = "anonymous-"
+
 // Copy is a location that has never been active, such as a snapshot. It has no NodeID.
 type Copy struct {
 	Location   volumespec.Location

@@ -1,9 +1,11 @@
 package volume
 
 import (
+	"strings"
 	"time"
 
 	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
 	"shoal/manager/binding"
 	"shoal/raftstore/state"
 )
@@ -16,4 +18,10 @@ func describeAnonymous(p *state.PersistentVolume, label *volumerpc.Label, now ti
 	}
 	p.Message = "the anonymous volume at " + label.AnonymousPath + " of a removed container"
 	p.DeleteAt = binding.Expiry(p, now)
+}
+
+// isDisplaced reports whether p is an anonymous volume that its node has deleted from the trash, to make room for a newer one.
+func isDisplaced(p *state.PersistentVolume, seen volumerpc.Observation) bool {
+	isAnonymous := strings.HasPrefix(p.Location.ID, volumerpc.AnonymousPrefix)
+	return isAnonymous && p.Phase == volumespec.Trashed && p.Inactive && !seen.Exists && !seen.SetAside
 }

@@ -118,7 +118,7 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 			if s.isSameData(v, p, seen) && s.succeeds(v, p.Location.NodeID) {
 				rejoined[p.Location.NodeID], next.Location.NodeID = true, s.nodeID
 			}
-		case p == victim && !v.AwaitsNodes():
+		case p == victim && !v.AwaitsNodes(), isDisplaced(p, seen):
 			next.Phase = volumespec.Deleting
 		case !p.Live() || p.Inactive:
 		case seen.SetAside:

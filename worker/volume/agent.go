@@ -144,8 +144,10 @@ func (a *Agent) activate(ctx context.Context, p place) (string, error) {
 		return "", apierr.Invalid("location %s: EngineName is required to activate it", p.ID)
 	}
 	a.takeCheckpoint(p.ID)
-	if err := durable.Remove(p.file(restoredFile)); err != nil {
-		return "", err
+	for _, marker := range []string{restoredFile, surplusFile} {
+		if err := durable.Remove(p.file(marker)); err != nil {
+			return "", err
+		}
 	}
 	return a.driver(p).activate(ctx, p)
 }

@@ -24,13 +24,13 @@ const (
 	// maxComparedFiles bounds the walk that tells data from an application's own files.
 	maxComparedFiles = 10000
 	// maxTrashedPerService keeps a crash loop or a frequent job from filling the disk. The oldest entries stay,
-	// because they have the data from before the fault.
+	// because they have the data from before the fault. So does the newest, which has the last writes.
 	maxTrashedPerService = 20
 
-	// anonymousPrefix starts the IDs of the locations that were anonymous volumes.
-	anonymousPrefix = "anonymous-"
-	// serviceFile holds the name of the service that such a location comes from.
+	// serviceFile holds the name of the service that the location of an anonymous volume comes from.
 	serviceFile = "service"
+	// surplusFile marks such a location beyond the limit, which the next one replaces unless it is undeleted.
+	surplusFile = "surplus"
 
 	serviceNameLabel = "com.docker.swarm.service.name"
 )
@@ -212,21 +212,22 @@ func (a *Agent) TrashAnonymous(ctx context.Context, containerID string) error {
 
 // trash turns an anonymous volume into a plain location that is set aside.
 func (a *Agent) trash(ctx context.Context, c *engine.Storage, v anonymousVolume) error {
-	l := volumespec.Location{ID: anonymousPrefix + v.Name[:24], Storage: volumespec.Storage{Driver: volumespec.Docker}}
+	l := volumespec.Location{ID: volumerpc.AnonymousPrefix + v.Name[:24], Storage: volumespec.Storage{Driver: volumespec.Docker}}
 	service := c.Labels[serviceNameLabel]
-	name := service + "-" + anonymousPrefix + v.Name[:8]
-	return a.change(ctx, l, using, func(p place) error {
-		if p.present() { // copied by an earlier attempt
-			return nil
+	name := service + "-" + volumerpc.AnonymousPrefix + v.Name[:8]
+	var replaced []string
+	err := a.change(ctx, l, using, func(p place) error {
+		kept, surplus := trashedOf(p, service, c.Name)
+		if kept >= maxTrashedPerService {
+			replaced = surplus
 		}
-		if countTrashed(p.parent, service) >= maxTrashedPerService {
-			a.cfg.Log.Warn("deleting an anonymous volume because the trash has too many of its service", "container", c.Name, "path", v.Path)
+		if p.present() { // copied by an earlier attempt
 			return nil
 		}
 		if err := p.save(record{Name: name}); err != nil {
 			return err
 		}
-		if err := durable.Write(p.file(serviceFile), []byte(service)); err != nil {
+		if err := markOrigin(p, service, c.Name, kept >= maxTrashedPerService); err != nil {
 			return err
 		}
 		label := volumerpc.Label{Name: name, Trashed: true, AnonymousPath: v.Path}
@@ -236,15 +237,39 @@ func (a *Agent) trash(ctx context.Context, c *engine.Storage, v anonymousVolume)
 		a.cfg.Log.Info("moving an anonymous volume to the trash", "container", c.Name, "path", v.Path, "volume", name)
 		return takeData(ctx, v.Mountpoint, p.data)
 	})
-}
-
-func countTrashed(parent, service string) (n int) {
-	dirs, _ := filepath.Glob(filepath.Join(parent, anonymousPrefix+"*")) // fails only for a malformed pattern
-	for _, dir := range dirs {
-		owner, _ := os.ReadFile(filepath.Join(dir, serviceFile)) // an unreadable entry does not count
-		if string(owner) == service && isDir(filepath.Join(dir, dataDir)) {
-			n++
+	if err != nil {
+		return err
+	}
+	for _, l.ID = range replaced {
+		a.cfg.Log.Warn("deleting an anonymous volume because the trash has too many of its service", "service", service, "location", l.ID)
+		if err := a.Delete(ctx, l); err != nil {
+			return err
 		}
 	}
-	return n
+	return nil
+}
+
+func markOrigin(p place, service, container string, isSurplus bool) error {
+	if err := durable.Write(p.file(serviceFile), []byte(service)); err != nil || !isSurplus {
+		return err
+	}
+	return durable.Write(p.file(surplusFile), []byte(container))
+}
+
+// trashedOf counts the anonymous volumes of a service in the trash beside p, except those beyond
+// the limit. Of these, it returns the IDs of the ones that come from another container.
+func trashedOf(p place, service, container string) (kept int, surplus []string) {
+	dirs, _ := filepath.Glob(filepath.Join(p.parent, volumerpc.AnonymousPrefix+"*")) // fails only for a malformed pattern
+	for _, dir := range dirs {
+		owner, _ := os.ReadFile(filepath.Join(dir, serviceFile)) // an unreadable entry does not count
+		if string(owner) != service || !isDir(filepath.Join(dir, dataDir)) {
+			continue
+		}
+		if origin, err := os.ReadFile(filepath.Join(dir, surplusFile)); err != nil {
+			kept++
+		} else if string(origin) != container {
+			surplus = append(surplus, filepath.Base(dir))
+		}
+	}
+	return kept, surplus
 }
