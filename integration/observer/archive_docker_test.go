@@ -3,6 +3,7 @@
 package observer
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,7 +21,10 @@ import (
 	"shoal/integration/lab"
 )
 
-const archiveJob = "db_postgres-ha-archive"
+const (
+	archiveJob = "db_postgres-ha-archive"
+	waitingWAL = "SELECT name FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'"
+)
 
 // bucket is the S3 server of an archive. It can outlive a cluster.
 type bucket struct {
@@ -111,11 +115,15 @@ func failArchive(t *testing.T, r *replicated) {
 		return out, code == 0
 	})
 	r.closeWALFile(t)
-	harness.WaitFor(t, "one range of times", func() (string, bool) {
-		waiting := r.query(t, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'")
-		times := r.shoal(t, "exec", backupService, "postgres-ha", "times")
-		return times, waiting == "0" && strings.Count(times, ": from ") == 1
-	})
+	for _, h := range r.Hosts() { // the earlier failovers have left each with its own copy of an incomplete file
+		harness.WaitFor(t, "all WAL of "+h.Name+" to be archived", func() (string, bool) {
+			waiting, err := r.sql(t, h, waitingWAL)
+			return fmt.Sprint(waiting, err), err == nil && waiting == ""
+		})
+	}
+	if times := r.shoal(t, "exec", backupService, "postgres-ha", "times"); strings.Count(times, ": from ") != 1 {
+		t.Errorf("the archive has a gap:\n%s", times)
+	}
 }
 
 func (r *replicated) handOver(t testing.TB, primary *lab.Host) {
@@ -142,7 +150,7 @@ func BenchmarkArchiving(b *testing.B) {
 			rate := transactionRate(b, r.shoal(b, "exec", service, "pgbench", "--client", "8", "--time", whole, "app"))
 			// What remains to be archived must not slow the baseline.
 			harness.WaitFor(b, "all WAL to be archived", func() (string, bool) {
-				out := r.shoal(b, "exec", service, "psql", "-Atc", "SELECT name FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'")
+				out := r.shoal(b, "exec", service, "psql", "-Atc", waitingWAL)
 				return out, strings.TrimSpace(out) == ""
 			})
 			harness.Hold(b, standbyDelay)

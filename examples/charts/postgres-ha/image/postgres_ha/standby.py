@@ -53,7 +53,7 @@ class Progress:
         elif time.monotonic() - self.since >= STUCK_SECONDS and has_primary_removed(file):
             logging.warning("copying the database again, because the primary no longer has the WAL that this standby needs")
             self.file = None
-            patroni.post("reinitialize", {}, timeout=30)
+            patroni.post("reinitialize", {"force": True}, timeout=30)  # which cancels the start that it waits for
 
 
 def is_streaming() -> bool:
