@@ -171,7 +171,7 @@ func (a *Agent) RestoreFiles(ctx context.Context, r volumerpc.FilesRequest, repo
 	var readErr error
 	reader.Go(func() {
 		readErr = a.ReadFiles(ctx, r, &progressWriter{ctx: ctx, w: in, report: report})
-		in.Close()
+		_ = in.Close() // it never fails
 	})
 	count, err := untar.Extract(archive, volume.data, untar.Options{Owners: true, Sync: true, TempName: restoringName})
 	archive.Close()

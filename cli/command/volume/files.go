@@ -126,7 +126,7 @@ func checkPathFlags(f *command.Flags, file, dir string) error {
 	case file == "" && f.Changed("path", "download"):
 		return errors.New("--path is required: name a file or directory from 'shoal volume files', or / for all files")
 	case dir == "" && f.Changed("download"):
-		return errors.New("--download is empty: name a directory, such as .")
+		return errors.New("--download is empty: name a directory, or . for the current one")
 	case file != "" && f.Changed("node", "only"):
 		return errors.New("--path cannot be combined with --node or --only: it changes only the named volume, where that is")
 	case dir != "" && f.Changed("detach", "wait-timeout"):
