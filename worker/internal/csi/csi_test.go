@@ -51,15 +51,21 @@ func (forgetful) ControllerUnpublishVolume(_ context.Context, r *spec.Controller
 }
 
 func newDrivers(t *testing.T, can spec.ControllerServiceCapability_RPC_Type, roles ...runspec.CSIRole) *Drivers {
-	driver := forgetful{listener: bufconn.Listen(1 << 16), can: can}
+	driver := forgetful{can: can}
+	return serve(t, driver, func(server *grpc.Server) { spec.RegisterControllerServer(server, driver) }, roles...)
+}
+
+// serve runs the driver cloud with the services that register adds.
+func serve(t *testing.T, driver forgetful, register func(*grpc.Server), roles ...runspec.CSIRole) *Drivers {
+	driver.listener = bufconn.Listen(1 << 16)
 	server := grpc.NewServer()
 	spec.RegisterIdentityServer(server, driver)
-	spec.RegisterControllerServer(server, driver)
+	register(server)
 	go server.Serve(driver.listener)
 	t.Cleanup(server.Stop)
 	task := assignment.Task{ID: "task", ServiceName: "driver", Spec: &assignment.Spec{Run: &runspec.Spec{CSI: &runspec.CSI{Name: "cloud", Roles: roles}}}}
 	task.Status.State = taskstate.Running
-	return New(Config{Host: driver, Tasks: func() []assignment.Task { return []assignment.Task{task} }})
+	return New(Config{Dir: t.TempDir(), Host: driver, Tasks: func() []assignment.Task { return []assignment.Task{task} }})
 }
 
 func TestDetach(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
 	"github.com/containerd/errdefs"
+	"google.golang.org/grpc/status"
 
 	"shoal/api/runspec"
 	"shoal/api/volumerpc"
@@ -69,10 +70,11 @@ func (d *Drivers) Unmount(ctx context.Context, r volumerpc.DiskRequest) error {
 	err := d.with(ctx, r, runspec.CSINode, func(c client) error {
 		node := spec.NewNodeClient(c)
 		_, err := node.NodeUnpublishVolume(ctx, &spec.NodeUnpublishVolumeRequest{VolumeId: r.Disk.Handle, TargetPath: target})
-		if err == nil && c.canStage {
-			_, err = node.NodeUnstageVolume(ctx, &spec.NodeUnstageVolumeRequest{VolumeId: r.Disk.Handle, StagingTargetPath: staging})
+		if err := d.ignoreIfUnmounted(err, target); err != nil || !c.canStage {
+			return err
 		}
-		return err
+		_, err = node.NodeUnstageVolume(ctx, &spec.NodeUnstageVolumeRequest{VolumeId: r.Disk.Handle, StagingTargetPath: staging})
+		return d.ignoreIfUnmounted(err, staging)
 	})
 	_, statErr := os.Lstat(filepath.Dir(target))
 	mayBeMounted := !errors.Is(statErr, fs.ErrNotExist)
@@ -86,6 +88,17 @@ func (d *Drivers) Unmount(ctx context.Context, r volumerpc.DiskRequest) error {
 		if err := d.cfg.Host.RemoveMountPoint(dir); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// ignoreIfUnmounted drops the error with which some drivers respond when they have nothing to unmount.
+// It keeps one after which the driver may still be at work.
+func (d *Drivers) ignoreIfUnmounted(err error, dir string) error {
+	kind := kindOf(status.Code(err))
+	mayBeBusy := errdefs.IsUnavailable(kind) || errdefs.IsAborted(kind)
+	if mayBeBusy || d.cfg.Host.IsMountPoint(dir) {
+		return err
 	}
 	return nil
 }
