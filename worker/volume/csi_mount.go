@@ -167,6 +167,7 @@ func checkContent(p place, mountPoint string, initialize bool) (hasDiskDir bool,
 	case err != nil && !isEmpty:
 		return false, err
 	case p.External:
+		allowTraversal(mountPoint)
 		return !isEmpty, checkFlush(mountPoint)
 	case isEmpty && !initialize:
 		return false, errdefs.ErrDataLoss.WithMessage("the disk no longer has the volume's data")
@@ -177,12 +178,23 @@ func checkContent(p place, mountPoint string, initialize bool) (hasDiskDir bool,
 	case string(owner) != p.ID:
 		return false, errForeign
 	}
+	allowTraversal(mountPoint)
 	// Only a write shows that the device is still there. A full disk must not keep its task from starting.
 	err = durable.Write(p.file(locationFile), []byte(p.ID))
 	if isFull := errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT); isFull && !isEmpty {
 		return true, nil
 	}
 	return true, err
+}
+
+// allowTraversal lets any user pass through diskDir, because a FUSE file system may check each directory from its own root.
+// On the host, only root can reach the mount point.
+func allowTraversal(mountPoint string) {
+	const searchable = 0o011
+	dir := filepath.Join(mountPoint, diskDir)
+	if info, err := os.Lstat(dir); err == nil && info.IsDir() && info.Mode()&searchable != searchable {
+		_ = os.Chmod(dir, info.Mode()|searchable) // the file system may be read-only, or have no modes
+	}
 }
 
 // checkFlush finds a failed device without writing to it.

@@ -2,6 +2,7 @@ package volume
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -33,6 +34,28 @@ func TestDiskMustHoldItsLocation(t *testing.T) {
 	}
 	if hasDiskDir, err := check(registered, true); !hasDiskDir || err != nil {
 		t.Errorf("a registered disk that shoal has created: %t, %v", hasDiskDir, err)
+	}
+}
+
+func TestAnyUserCanPassThroughTheDiskDirectory(t *testing.T) {
+	disk := t.TempDir()
+	dir := filepath.Join(disk, diskDir)
+	for _, c := range []struct {
+		name     string
+		location volumespec.Location
+	}{
+		{"a new disk", volumespec.Location{ID: "first"}},
+		{"an existing disk", volumespec.Location{ID: "first"}},
+		{"a registered disk that shoal has created", volumespec.Location{ID: "registered", External: true}},
+	} {
+		_, checkErr := checkContent(place{Location: c.location, parent: disk, custom: true, dir: dir, data: filepath.Join(dir, dataDir)}, disk, true)
+		info, statErr := os.Stat(dir)
+		if err := errors.Join(checkErr, statErr, os.Chmod(dir, 0o700)); err != nil {
+			t.Fatal(err)
+		}
+		if mode := info.Mode().Perm(); mode != 0o711 {
+			t.Errorf("%s: the mode is %o", c.name, mode)
+		}
 	}
 }
 
