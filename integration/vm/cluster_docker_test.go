@@ -34,12 +34,18 @@ type cluster struct {
 	manager     *lab.Host // the only one; nil once the guest has left
 }
 
-func newCluster(t testing.TB) *cluster {
+func debianPackage(t testing.TB) string {
 	t.Helper()
 	deb := os.Getenv("SHOAL_DEB")
 	if deb == "" {
 		tiertest.Unavailable(t, errors.New("SHOAL_DEB names no package: run make test-vm"))
 	}
+	return deb
+}
+
+func newCluster(t testing.TB) *cluster {
+	t.Helper()
+	deb := debianPackage(t)
 	ctx := t.Context()
 	l := lab.ForTest(t, lab.Config{Hosts: 2, NoEngines: true, Shoal: harness.ShoalBin(t)})
 	c := &cluster{Lab: l, peer: l.Host(1), guest: l.Host(2), manager: l.Host(1)}
@@ -54,9 +60,7 @@ func newCluster(t testing.TB) *cluster {
 	t.Logf("booted after %s", time.Since(began).Round(time.Second))
 	harness.Must(t, l.LoadImage(ctx, lab.WebImage(harness.Image, harness.WebBin(t))))
 	harness.Available(t, l.LoadDebianImages(ctx, debian.Redis()))
-	harness.Must(t, machine.Upload(ctx, deb, "/tmp/shoal.deb"))
-	c.shell(t, "apt-get install --yes /tmp/shoal.deb")
-	c.shell(t, "shoal join --token %s %s", c.shoal(t, "join-token -q worker"), c.peer.Addr)
+	c.installAndJoin(t, deb)
 
 	file, err := filepath.Abs("testdata/stack.yaml")
 	harness.Must(t, err)
@@ -64,6 +68,14 @@ func newCluster(t testing.TB) *cluster {
 	c.awaitTraffic(t)
 	t.Logf("deployed after %s", time.Since(began).Round(time.Second))
 	return c
+}
+
+// installAndJoin makes the guest a worker.
+func (c *cluster) installAndJoin(t testing.TB, deb string) {
+	t.Helper()
+	harness.Must(t, c.machine.Upload(t.Context(), deb, "/tmp/shoal.deb"))
+	c.shell(t, "apt-get install --yes /tmp/shoal.deb")
+	c.shell(t, "shoal join --token %s %s", c.shoal(t, "join-token -q worker"), c.peer.Addr)
 }
 
 // shell runs a script in the guest.

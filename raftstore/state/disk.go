@@ -16,6 +16,9 @@ const KindDisk Kind = "disk"
 // LevelCSI is the feature level from which CSI drivers can run.
 const LevelCSI = 4
 
+// LevelDiskFaults is the feature level of the fields that name a disk, and that track the faults of its driver.
+const LevelDiskFaults = 5
+
 // Disk records what a CSI driver has done, or may have done, for one location. It is written before each
 // call, so that any leader can repeat that. The disk may exist before it has a Handle.
 type Disk struct {
@@ -43,6 +46,9 @@ type Disk struct {
 	ResizeError string `json:",omitempty"`
 
 	LastFault *DiskFault `json:",omitempty"`
+
+	// Metadata are the parameters that name its claim. They are stored, because a creation must be repeated unchanged.
+	Metadata map[string]string `json:",omitempty" level:"5"`
 }
 
 // DiskFault is the failure of a mount under running tasks.

@@ -41,6 +41,8 @@ type world struct {
 	isHung     bool
 	fault      string
 	maxBytes   int64 // of a disk, if not 0
+	// refuse returns the error of a call, if it is set.
+	refuse func(volumerpc.DiskRequest) error
 }
 
 func newWorld(t *testing.T, mode volumespec.Access, controller volumespec.ControllerPlugin) *world {
@@ -75,6 +77,9 @@ func (w *world) CallDriver(_ context.Context, r volumerpc.DiskRequest) (volumerp
 	if r.Verb != volumerpc.PingController {
 		w.calls = append(w.calls, strings.TrimSpace(string(r.Verb)+" "+r.NodeHandle))
 		w.requests[r.Verb] = r
+	}
+	if w.refuse != nil && w.refuse(r) != nil {
+		return volumerpc.DiskResult{}, w.refuse(r)
 	}
 	disk := volumespec.Disk{Handle: "disk", Capacity: r.Parameters.Size}
 	if w.maxBytes > 0 {
@@ -285,10 +290,10 @@ func TestRefusedSizeCanBeCorrected(t *testing.T) {
 	w := newCloud(t)
 	w.failures[volumerpc.CreateDisk] = errdefs.ErrInvalidArgument.WithMessage("too large")
 	w.start("a")
-	w.expect("create")
+	w.expect("create", "create") // with and without metadata
 	w.expectProblem("cannot create its disk: too large")
 	w.commit(control.PlanVolumeResize(w.View(), "data", 5))
-	w.expect("create")
+	w.expect("create", "create")
 	clear(w.failures)
 	w.expect("create", "attach a", "mount a")
 

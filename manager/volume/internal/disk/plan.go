@@ -1,9 +1,12 @@
 package disk
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
+	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/manager/binding"
 	"shoal/manager/query"
@@ -75,7 +78,20 @@ func (s *subject) newDisk() *state.Disk {
 	if len(node.Topology) > 0 {
 		d.Topology = []volumespec.Segments{node.Topology}
 	}
+	if s.v.HasLevel(state.LevelDiskFaults) {
+		d.Metadata = s.metadata()
+	}
 	return d
+}
+
+// metadata returns the parameters that Kubernetes adds with --extra-create-metadata, from which drivers derive labels.
+func (s *subject) metadata() map[string]string {
+	stack := query.Deref(s.v.ClaimOf(s.owner)).Spec.Labels[stackspec.Label]
+	return map[string]string{
+		"csi.storage.k8s.io/pvc/name":      strings.TrimSuffix(s.owner.Name+"."+s.owner.Replica, "."),
+		"csi.storage.k8s.io/pvc/namespace": cmp.Or(stack, "default"),
+		"csi.storage.k8s.io/pv/name":       "shoal-" + s.location.ID,
+	}
 }
 
 // followClass applies the changes of the class and the claim that an existing disk allows, so that a mistake can be corrected.

@@ -101,9 +101,12 @@ func (r *Reconciler) perform(ctx context.Context, s *subject, c call) outcome {
 func (r *Reconciler) send(ctx context.Context, s *subject, c call) outcome {
 	request := s.requestFor(c)
 	o := outcome{call: c, size: request.Parameters.Size}
-	if c.isForNode() {
+	switch {
+	case c.isForNode():
 		o.result, o.err = r.callNode(ctx, c.attachment.NodeID, request)
-	} else {
+	case c.verb == volumerpc.CreateDisk && len(s.disk.Metadata) > 0:
+		o.result, o.err = r.createWithMetadata(ctx, request, s.disk.Metadata)
+	default:
 		o.result, o.err = r.callController(ctx, request)
 	}
 	isTooSmall := o.result.Disk.Capacity > 0 && o.result.Disk.Capacity < o.size
@@ -119,6 +122,19 @@ func (r *Reconciler) send(ctx context.Context, s *subject, c call) outcome {
 		o.err = fmt.Errorf("it has reported success, but a size of %d bytes instead of %d", o.result.Disk.Capacity, o.size)
 	}
 	return o
+}
+
+// createWithMetadata omits the metadata for a driver that refuses unknown parameters. Such a driver refuses
+// them every time, so a repetition ends in the same request. The options of the class take precedence.
+func (r *Reconciler) createWithMetadata(ctx context.Context, request volumerpc.DiskRequest, metadata map[string]string) (volumerpc.DiskResult, error) {
+	named := request
+	named.Parameters.Options = maps.Clone(metadata)
+	maps.Copy(named.Parameters.Options, request.Parameters.Options)
+	result, err := r.callController(ctx, named)
+	if errdefs.IsInvalidArgument(err) {
+		return r.callController(ctx, request)
+	}
+	return result, err
 }
 
 // sweep detaches a disk from the nodes that confirm that they do not use it, and from those that are lost.
