@@ -84,6 +84,10 @@ type DiskStatus struct {
 	Volume      string             `json:",omitempty"` // reference; empty if the cluster has no record of the disk
 	Phase       Phase              `json:",omitempty"` // of that volume
 	Attachments []AttachmentStatus `json:",omitempty"`
+	// Resizing means that the driver is being asked to grow the disk or its file system.
+	Resizing bool `json:",omitempty"`
+	// ResizeError is why the last attempt has failed or, unless Resizing, why there is none.
+	ResizeError string `json:",omitempty"`
 }
 
 // AttachmentStatus is the attachment of a disk to one node.

@@ -5515,6 +5515,10 @@ components:
           type: string
         Phase:
           type: string
+        ResizeError:
+          type: string
+        Resizing:
+          type: boolean
         Topology:
           items:
             additionalProperties:

@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"slices"
 
 	"shoal/api/volumespec"
 	"shoal/manager/binding"
@@ -20,11 +21,32 @@ func PresentDisk(v *state.View, d *state.Disk) *volumespec.DiskStatus {
 	if p := v.VolumeOfDisk(d.LocationID); p != nil {
 		out.Volume = VolumeRef(v, p)
 		out.Phase = p.Phase
+		out.Resizing, out.ResizeError = resizeStatus(v, d, p)
 	}
 	for _, a := range d.Attachments {
 		out.Attachments = append(out.Attachments, volumespec.AttachmentStatus{NodeID: a.NodeID, Node: a.Hostname, State: a.State, Error: a.Error})
 	}
 	return out
+}
+
+// resizeStatus omits the error of an earlier size. The file system of a disk that is not mounted grows with its next mount.
+func resizeStatus(v *state.View, d *state.Disk, p *state.PersistentVolume) (isResizing bool, failure string) {
+	isMounted := func(a state.DiskAttachment) bool {
+		return a.State == volumespec.Mounted && binding.Reachable(v.Whole().Node(a.NodeID))
+	}
+	switch {
+	case !p.Live() || !v.HasLevel(state.LevelDiskFaults):
+		return false, ""
+	case !d.IsSmallerThan(p.Location.Size) && !d.Expanding:
+		return false, ""
+	case !d.IsSmallerThan(p.Location.Size):
+		return slices.ContainsFunc(d.Attachments, isMounted), d.ResizeError
+	case !v.Whole().MayExpand(d):
+		return d.ResizeError == "", d.ResizeError // the controller of disks is about to record the reason
+	case d.ResizeBytes != p.Location.Size:
+		return true, ""
+	}
+	return true, d.ResizeError
 }
 
 // DiskError returns the last failure of a driver with the disk of a location, except that of a resize, or "".

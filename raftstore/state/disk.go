@@ -49,6 +49,8 @@ type Disk struct {
 
 	// Metadata are the parameters that name its claim. They are stored, because a creation must be repeated unchanged.
 	Metadata map[string]string `json:",omitempty" level:"5"`
+	// ResizeBytes is the size of the last call to expand it, to which ResizeError may refer.
+	ResizeBytes int64 `json:",omitempty" level:"5"`
 }
 
 // DiskFault is the failure of a mount under running tasks.
@@ -154,6 +156,17 @@ func (d *Disk) WithoutAttachment(nodeID string) *Disk {
 
 // IsExclusive reports whether only one node at a time may have the disk. d may be nil.
 func (d *Disk) IsExclusive() bool { return d != nil && d.Parameters.Mode == volumespec.DiskExclusive }
+
+// IsSmallerThan reports whether the disk exists, and must be expanded to have a size.
+func (d *Disk) IsSmallerThan(size int64) bool {
+	return d.Handle != "" && size > max(d.Parameters.Size, d.Capacity)
+}
+
+// MayExpand is false while a disk is attached, if its driver expands only detached ones.
+func (v *View) MayExpand(d *Disk) bool {
+	controller := v.ControllerOf(d.Parameters.Plugin)
+	return len(d.Attachments) == 0 || controller == nil || !controller.ExpandsOffline
+}
 
 // Detaching returns the attachment after the decision to end it, which is final.
 func (a DiskAttachment) Detaching(reason DetachReason) DiskAttachment {

@@ -83,7 +83,11 @@ func update(s *command.Shell) *command.Command {
 			if len(f.Given()) == 0 {
 				return errors.New("nothing to update; see 'shoal volume update --help'")
 			}
-			return command.Reread(func() error { return updateClaim(ctx, api, ref, f) })
+			err := command.Reread(func() error { return updateClaim(ctx, api, ref, f) })
+			if err != nil || !f.Changed("size") {
+				return err
+			}
+			return awaitDisks(ctx, s, api, ref)
 		}),
 	}
 }

@@ -71,15 +71,19 @@ func undelete(s *command.Shell) *command.Command {
 func resize(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "resize", Operands: "VOLUME SIZE", Short: "Grow a volume without restarting its tasks",
-		Long: "SIZE is the new total in binary units, such as 40G. Volumes cannot shrink.",
-		Min:  2, Max: 2, Completes: "volume",
+		Long: "SIZE is the new total in binary units, such as 40G. Volumes cannot shrink.\n" +
+			"For a CSI disk, the command waits for the driver, and fails if that refuses the size.",
+		Min: 2, Max: 2, Completes: "volume",
 		Run: func(ctx context.Context, args []string) error {
 			size, err := option.VolumeSize(args[1])
 			if err != nil {
 				return fmt.Errorf("invalid size %q: %w", args[1], err)
 			}
 			return s.Each(func(ctx context.Context, api *client.Client, ref string) error {
-				return api.ResizeVolume(ctx, ref, size)
+				if err := api.ResizeVolume(ctx, ref, size); err != nil {
+					return err
+				}
+				return awaitDisks(ctx, s, api, ref)
 			})(ctx, args[:1])
 		},
 	}

@@ -43,7 +43,7 @@ func (s *subject) calls() (calls []call) {
 			calls = append(calls, call{verb, a})
 		}
 	}
-	if s.isTooSmall() && s.mayExpand() {
+	if s.isTooSmall() && s.v.MayExpand(s.disk) {
 		calls = append(calls, call{verb: volumerpc.ExpandDisk})
 	}
 	return calls
@@ -141,6 +141,9 @@ func (s *subject) record(o outcome) []state.Change {
 		next.Error = message
 	case volumerpc.ExpandDisk:
 		next.ResizeError = message
+		if s.v.HasLevel(state.LevelDiskFaults) {
+			next.ResizeBytes = o.size
+		}
 		if o.err == nil {
 			next.Parameters.Size = o.size
 			next.Capacity = o.result.Disk.Capacity

@@ -309,6 +309,39 @@ func TestRefusedSizeCanBeCorrected(t *testing.T) {
 	}
 }
 
+func TestResizeStatusIsAboutTheCurrentSize(t *testing.T) {
+	w := newCloud(t)
+	w.start("a")
+	w.expect("create", "attach a", "mount a")
+	resize := func(size int64) func() {
+		return func() { w.commit(control.PlanVolumeResize(w.View(), "data", size)) }
+	}
+	reconcile := func(failing volumerpc.DiskVerb) func() {
+		return func() {
+			w.failures = map[volumerpc.DiskVerb]error{failing: errdefs.ErrInvalidArgument}
+			w.reconciler.Reconcile(t.Context(), "location")
+		}
+	}
+	for _, step := range []struct {
+		name                  string
+		run                   func()
+		isResizing, hasFailed bool
+	}{
+		{"a new size", resize(500), true, false},
+		{"the driver refuses it", reconcile(volumerpc.ExpandDisk), true, true},
+		{"it is withdrawn", resize(10), false, false},
+		{"another size", resize(50), true, false},
+		{"the file system does not grow", reconcile(volumerpc.GrowDisk), true, true},
+		{"it grows", reconcile(""), false, false},
+	} {
+		step.run()
+		got := query.PresentDisk(w.View(), w.View().Disk("location"))
+		if got.Resizing != step.isResizing || (got.ResizeError != "") != step.hasFailed {
+			t.Errorf("%s: %+v", step.name, got)
+		}
+	}
+}
+
 func TestOfflineExpansionWaitsForDetach(t *testing.T) {
 	w := newWorld(t, volumespec.SingleNode, volumespec.ControllerPlugin{CanAttach: true, CanExpand: true, ExpandsOffline: true})
 	w.start("a")

@@ -117,7 +117,7 @@ func (s *subject) followClass() []state.Change {
 	switch {
 	case !s.isTooSmall() && !next.Expanding:
 		next.ResizeError = ""
-	case s.isTooSmall() && !s.mayExpand():
+	case s.isTooSmall() && !s.v.MayExpand(s.disk):
 		next.ResizeError = "CSI driver " + s.location.Plugin + " expands only detached disks; scale the volume's services to 0 until it has grown"
 	}
 	return s.putIfChanged(&next)
@@ -132,11 +132,7 @@ func (s *subject) putIfChanged(next *state.Disk) []state.Change {
 
 func (s *subject) isTooSmall() bool {
 	isLive := s.volume != nil && s.volume.Live()
-	return isLive && s.disk.Handle != "" && s.location.Size > max(s.disk.Parameters.Size, s.disk.Capacity)
-}
-
-func (s *subject) mayExpand() bool {
-	return len(s.disk.Attachments) == 0 || !query.Deref(s.v.ControllerOf(s.location.Plugin)).ExpandsOffline
+	return isLive && s.disk.IsSmallerThan(s.location.Size)
 }
 
 // endAttachment takes the steps towards a detach that need no call.

@@ -1,0 +1,70 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/client"
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/cli/command"
+	"shoal/cli/format"
+	"shoal/cli/progress"
+	"shoal/internal/plain"
+)
+
+// resizeTimeout allows for a call that is under way, and for those that grow a disk and its file system.
+const resizeTimeout = 3 * volumerpc.DriverTimeout
+
+// awaitDisks waits until the CSI disks of a claim or a volume have their size.
+func awaitDisks(ctx context.Context, s *command.Shell, api *client.Client, ref string) error {
+	look := func(ctx context.Context) (progress.Outcome, error) {
+		volumes, err := volumesOf(ctx, api, ref)
+		outcome, warnings := judgeResize(volumes)
+		if outcome.Done {
+			s.Warn(warnings)
+		}
+		return outcome, err
+	}
+	unfinished := fmt.Errorf("the resize continues in the background; see 'shoal volume inspect %s'", ref)
+	return progress.Watch(ctx, resizeTimeout, format.Silent{}, look, progress.Abandoned(ctx, unfinished))
+}
+
+func volumesOf(ctx context.Context, api *client.Client, ref string) ([]volumespec.Volume, error) {
+	claim, err := api.InspectClaim(ctx, ref)
+	if !errdefs.IsNotFound(err) {
+		return claim.Volumes, err
+	}
+	volume, err := api.InspectVolume(ctx, ref)
+	return []volumespec.Volume{volume}, err
+}
+
+func judgeResize(volumes []volumespec.Volume) (outcome progress.Outcome, warnings []string) {
+	outcome.Done = true
+	for _, v := range volumes {
+		if v.Disk == nil {
+			continue
+		}
+		failure := "volume " + v.Ref + " has not grown: " + plain.Line(v.Disk.ResizeError, 0)
+		switch {
+		case v.Disk.Resizing && v.Disk.ResizeError != "":
+			return progress.Outcome{Err: fmt.Errorf("%s\n%s", failure, retryAdvice(v))}, nil
+		case v.Disk.Resizing:
+			outcome.Done = false
+		case v.Disk.ResizeError != "":
+			warnings = append(warnings, failure)
+		}
+	}
+	return outcome, warnings
+}
+
+// retryAdvice offers to withdraw the size only if the disk has not got it yet.
+func retryAdvice(v volumespec.Volume) string {
+	const retried = "The request is repeated until it succeeds"
+	if v.Disk.Capacity == 0 || v.Disk.Capacity >= v.Location.Size {
+		return retried
+	}
+	return fmt.Sprintf("%s; to withdraw it, run 'shoal volume resize %s %d'", retried, v.Ref, v.Disk.Capacity)
+}
