@@ -1,6 +1,8 @@
 package explain
 
 import (
+	"strings"
+
 	"shoal/api/runspec"
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
@@ -23,7 +25,7 @@ func explainDisks(v *state.View, t *state.Task, why *finding) {
 			continue
 		}
 		if failure == "" {
-			why.Cause = "CSI driver " + p.Location.Plugin + " is attaching the disk of volume " + ref + " to node " + query.HostnameOf(v, t.NodeID)
+			why.Cause = "CSI driver " + p.Location.Plugin + " is " + diskStep(v, &d, ref, t.NodeID)
 			continue
 		}
 		why.Cause = "volume " + ref + " is not available: " + failure
@@ -40,6 +42,43 @@ func explainDisks(v *state.View, t *state.Task, why *finding) {
 		}
 		return
 	}
+}
+
+// diskStep says which call a task on a node waits for.
+func diskStep(v *state.View, d *state.Disk, ref, nodeID string) string {
+	disk := "the disk of volume " + ref
+	node := "node " + query.HostnameOf(v, nodeID)
+	a, exists := d.AttachmentTo(nodeID)
+	switch {
+	case d.Handle == "":
+		return "creating " + disk
+	case !exists && d.IsExclusive() && len(d.Attachments) > 0:
+		previous := d.Attachments[0]
+		return "detaching " + disk + " from node " + previous.Hostname + otherCalls(v, d, previous.NodeID)
+	case a.State == volumespec.Detaching:
+		return "detaching " + disk + " from " + node + otherCalls(v, d, nodeID)
+	case a.State == volumespec.Attached, a.Direct:
+		return "mounting " + disk + " on " + node
+	}
+	return "attaching " + disk + " to " + node + otherCalls(v, d, nodeID)
+}
+
+// otherCalls names the volumes whose disks may hold up a call for a node.
+func otherCalls(v *state.View, d *state.Disk, nodeID string) string {
+	var refs []string
+	for other := range v.DisksOfNode(nodeID) {
+		a, _ := other.AttachmentTo(nodeID)
+		p := v.VolumeOfDisk(other.LocationID)
+		isChanging := a.State == volumespec.Attaching || a.State == volumespec.Detaching
+		sharesController := other.LocationID != d.LocationID && other.Parameters.Plugin == d.Parameters.Plugin
+		if isChanging && sharesController && p != nil {
+			refs = append(refs, query.VolumeRef(v, p)+" ("+string(a.State)+")")
+		}
+	}
+	if len(refs) == 0 {
+		return ""
+	}
+	return "; that node gets one call at a time, and also waits for " + strings.Join(query.Bounded(refs), ", ")
 }
 
 func driverLogs(v *state.View, plugin string, why *finding) {

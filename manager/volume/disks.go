@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// maxDiskCalls is high because most calls only wait for their driver's turn, and must not delay those of another.
+	// maxDiskCalls is high because most calls only wait for their node's turn, and must not delay those of another.
 	maxDiskCalls = 4096
 	// driverStartTime is how long a node is polled quickly for a driver that does not respond yet.
 	driverStartTime = time.Minute

@@ -22,7 +22,7 @@ const (
 	maxListed = 10000
 )
 
-// Control makes a call to the controller role. It refuses one while that of a former leader is running.
+// Control makes a call to the controller role. It refuses one while a former leader's is running for the same disk or node.
 func (d *Drivers) Control(ctx context.Context, r volumerpc.DiskRequest) (result volumerpc.DiskResult, err error) {
 	err = d.with(ctx, r, runspec.CSIController, func(c client) (err error) {
 		uptime := time.Since(d.startedAt)
@@ -32,22 +32,35 @@ func (d *Drivers) Control(ctx context.Context, r volumerpc.DiskRequest) (result 
 			return nil
 		case (uptime - r.Uptime).Abs() > maxDelay:
 			return apierr.Unavailable("the call has reached the node too late")
-		case d.setBusy(r.Parameters.Plugin, true):
+		case !d.begin(&r):
 			return errdefs.ErrAborted.WithMessage("an earlier call has not finished")
 		}
-		defer d.setBusy(r.Parameters.Plugin, false)
+		defer d.end(&r)
 		result, err = controller{spec.NewControllerClient(c), *c.controller}.call(ctx, r)
 		return err
 	})
 	return result, err
 }
 
-func (d *Drivers) setBusy(plugin string, isBusy bool) (wasBusy bool) {
+// begin records a call, unless it conflicts with a running one.
+func (d *Drivers) begin(r *volumerpc.DiskRequest) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	wasBusy = d.busy[plugin]
-	d.busy[plugin] = isBusy
-	return wasBusy
+	for other := range d.running {
+		isSameDisk := r.Location.ID != "" && r.Location.ID == other.Location.ID
+		isSameNode := r.NodeHandle != "" && r.NodeHandle == other.NodeHandle
+		if r.Parameters.Plugin == other.Parameters.Plugin && (isSameDisk || isSameNode) {
+			return false
+		}
+	}
+	d.running[r] = true
+	return true
+}
+
+func (d *Drivers) end(r *volumerpc.DiskRequest) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.running, r)
 }
 
 type controller struct {

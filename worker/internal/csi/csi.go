@@ -39,13 +39,13 @@ type Drivers struct {
 	startedAt time.Time
 
 	mu           sync.Mutex
-	descriptions map[string]description // by task ID
-	busy         map[string]bool        // the controllers that have a call, by name
+	descriptions map[string]description          // by task ID
+	running      map[*volumerpc.DiskRequest]bool // the calls to controllers
 }
 
 // New returns the drivers. It contacts none.
 func New(cfg Config) *Drivers {
-	return &Drivers{cfg: cfg, startedAt: time.Now(), descriptions: map[string]description{}, busy: map[string]bool{}}
+	return &Drivers{cfg: cfg, startedAt: time.Now(), descriptions: map[string]description{}, running: map[*volumerpc.DiskRequest]bool{}}
 }
 
 // driverOf returns the driver that a task is, or nil.

@@ -93,6 +93,36 @@ func TestDetach(t *testing.T) {
 	}
 }
 
+func TestRunningCallExcludesOnlyItsDiskAndNode(t *testing.T) {
+	request := func(plugin, disk, node string) *volumerpc.DiskRequest {
+		r := &volumerpc.DiskRequest{Verb: volumerpc.AttachDisk}
+		r.Parameters.Plugin = plugin
+		r.Location.ID = disk
+		r.NodeHandle = node
+		return r
+	}
+	for name, c := range map[string]struct {
+		running   *volumerpc.DiskRequest
+		isRefused bool
+	}{
+		"the same disk":         {request("cloud", "first", ""), true},
+		"the same node":         {request("cloud", "second", "a"), true},
+		"another disk and node": {request("cloud", "second", "b"), false},
+		"a listing":             {request("cloud", "", ""), false},
+		"another driver":        {request("other", "second", "a"), false},
+	} {
+		d := newDrivers(t, 0, runspec.CSIController)
+		d.begin(c.running)
+		if _, err := d.Control(t.Context(), *request("cloud", "first", "a")); errdefs.IsAborted(err) != c.isRefused {
+			t.Errorf("%s: %v", name, err)
+		}
+		d.end(c.running)
+		if _, err := d.Control(t.Context(), *request("cloud", "first", "a")); err != nil {
+			t.Errorf("after %s: %v", name, err)
+		}
+	}
+}
+
 func TestReportNamesMissingRole(t *testing.T) {
 	got := newDrivers(t, 0, runspec.CSINode).Report(t.Context())["cloud"]
 	if got.Node != nil || !strings.Contains(got.Error, "service driver does not provide the role node") {

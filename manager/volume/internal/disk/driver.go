@@ -27,30 +27,54 @@ const (
 	pingTimeout = 5 * time.Second
 	// maxControllers limits the tasks that one call tries to reach.
 	maxControllers = 3
+	// maxCallsWithoutNode limits the creations, expansions and deletions of a driver, to spare its provider's API.
+	maxCallsWithoutNode = 16
 )
 
 // errPostponed means that a call was not sent, because the fence of its disk comes first.
 var errPostponed = errors.New("the disk is being fenced")
 
-// driver admits one call to a controller role at a time, because concurrent attachments race for device names.
-type driver struct {
+// lane limits the concurrent calls to a controller role: those about one node, or those about none.
+type lane struct {
 	turn *semaphore.Weighted
 	// queue precedes turn, except for the detach from a lost node, which so waits for one other call at most.
 	queue *semaphore.Weighted
-	// preferred counts the tasks that have failed. The holder of the turn owns it.
-	preferred int
 }
 
-func (r *Reconciler) driver(plugin string) *driver {
+type laneKey struct{ plugin, nodeHandle string }
+
+// lane admits one call at a time for a node, because concurrent attachments race for device names.
+func (r *Reconciler) lane(key laneKey) *lane {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.drivers[plugin] == nil {
-		r.drivers[plugin] = &driver{turn: semaphore.NewWeighted(1), queue: semaphore.NewWeighted(1)}
+	if r.lanes[key] == nil {
+		width := int64(1)
+		if key.nodeHandle == "" {
+			width = maxCallsWithoutNode
+		}
+		r.lanes[key] = &lane{turn: semaphore.NewWeighted(width), queue: semaphore.NewWeighted(width)}
 	}
-	return r.drivers[plugin]
+	return r.lanes[key]
 }
 
-// controllerNodes returns the reachable nodes on which the controller role is running.
+// preferredNode returns the node of the controller to call next.
+func (r *Reconciler) preferredNode(plugin string, nodeIDs []string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if i := slices.IndexFunc(nodeIDs, func(id string) bool { return id > r.avoided[plugin] }); i >= 0 {
+		return nodeIDs[i]
+	}
+	return nodeIDs[0]
+}
+
+// avoid makes the controller after that of a node the preferred one.
+func (r *Reconciler) avoid(plugin, nodeID string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.avoided[plugin] = nodeID
+}
+
+// controllerNodes returns the reachable nodes on which the controller role is running, sorted.
 func controllerNodes(v *state.View, plugin string) (nodeIDs []string, _ error) {
 	service := v.CSIService(plugin, runspec.CSIController)
 	if service == nil {
@@ -69,27 +93,28 @@ func controllerNodes(v *state.View, plugin string) (nodeIDs []string, _ error) {
 }
 
 func (r *Reconciler) callController(ctx context.Context, request volumerpc.DiskRequest) (result volumerpc.DiskResult, err error) {
-	d := r.driver(request.Parameters.Plugin)
+	plugin := request.Parameters.Plugin
+	l := r.lane(laneKey{plugin, request.NodeHandle})
 	if isUrgent := request.Verb == volumerpc.DetachDisk && !request.Unmounted; !isUrgent {
-		if err := r.enqueue(ctx, d, request.Location.ID); err != nil {
+		if err := r.enqueue(ctx, l, request.Location.ID); err != nil {
 			return result, err
 		}
-		defer d.queue.Release(1)
+		defer l.queue.Release(1)
 	}
-	if err := d.turn.Acquire(ctx, 1); err != nil {
+	if err := l.turn.Acquire(ctx, 1); err != nil {
 		return result, err
 	}
-	defer d.turn.Release(1)
-	nodeIDs, err := controllerNodes(r.cfg.Store.View(), request.Parameters.Plugin)
+	defer l.turn.Release(1)
+	nodeIDs, err := controllerNodes(r.cfg.Store.View(), plugin)
 	for range min(len(nodeIDs), maxControllers) {
-		nodeID := nodeIDs[d.preferred%len(nodeIDs)]
-		if request.Uptime, err = r.ping(ctx, nodeID, request.Parameters.Plugin); err != nil {
-			d.preferred++
+		nodeID := r.preferredNode(plugin, nodeIDs)
+		if request.Uptime, err = r.ping(ctx, nodeID, plugin); err != nil {
+			r.avoid(plugin, nodeID)
 			continue
 		}
 		result, err = r.callNode(ctx, nodeID, request)
 		if err != nil && !errdefs.IsAborted(err) { // this task may be the only one that cannot reach the storage
-			d.preferred++
+			r.avoid(plugin, nodeID)
 		}
 		break
 	}
@@ -97,14 +122,14 @@ func (r *Reconciler) callController(ctx context.Context, request volumerpc.DiskR
 }
 
 // enqueue gives up when a fence of the disk begins. A disk has one call at a time, so the fence would wait in the queue too.
-func (r *Reconciler) enqueue(ctx context.Context, d *driver, locationID string) error {
+func (r *Reconciler) enqueue(ctx context.Context, l *lane, locationID string) error {
 	isFenced := func(v *state.View) bool { return v.FenceOf(v.VolumeOfDisk(locationID)) != nil }
 	if isFenced(r.cfg.Store.View()) {
-		return d.queue.Acquire(ctx, 1)
+		return l.queue.Acquire(ctx, 1)
 	}
 	waiting, stop := r.cancelWhen(ctx, isFenced)
 	defer stop()
-	err := d.queue.Acquire(waiting, 1)
+	err := l.queue.Acquire(waiting, 1)
 	if err != nil && ctx.Err() == nil {
 		return errPostponed
 	}

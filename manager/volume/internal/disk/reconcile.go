@@ -36,7 +36,8 @@ type Reconciler struct {
 	cfg Config
 
 	mu      sync.Mutex
-	drivers map[string]*driver // by name
+	lanes   map[laneKey]*lane
+	avoided map[string]string // the node whose controller has failed last, by driver
 	sweptAt map[sweepKey]time.Time
 }
 
@@ -44,7 +45,7 @@ type sweepKey struct{ locationID, nodeID string }
 
 // New returns a Reconciler.
 func New(cfg Config) *Reconciler {
-	return &Reconciler{cfg: cfg, drivers: map[string]*driver{}, sweptAt: map[sweepKey]time.Time{}}
+	return &Reconciler{cfg: cfg, lanes: map[laneKey]*lane{}, avoided: map[string]string{}, sweptAt: map[sweepKey]time.Time{}}
 }
 
 // Reconcile takes a disk as far as it can go now. It returns when to call it again, or 0 if only after a change.
