@@ -102,9 +102,7 @@ func Evicted(v *state.View, t *state.Task) bool {
 		}
 		claim := v.ClaimOf(p)
 		drained := claim != nil && claim.Spec.Availability == volumespec.Drain
-		attachment, _ := v.Disk(tv.LocationID).AttachmentTo(t.NodeID)
-		hasFailedMount := slices.Contains(attachment.Evicted, t.ID)
-		return p.Held || p.Location.ID != tv.LocationID || drained || hasFailedMount || len(Competitors(v, p)) > 0
+		return p.Held || p.Location.ID != tv.LocationID || drained || isDeniedDisk(v.Disk(tv.LocationID), t) || len(Competitors(v, p)) > 0
 	})
 }
 

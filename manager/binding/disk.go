@@ -59,6 +59,34 @@ func DisksFit(v *state.View, t *state.Task, node *state.Node) bool {
 	return true
 }
 
+// HasOtherNode reports whether a replacement of a task could have its volumes on another node. It ignores resources.
+func HasOtherNode(v *state.View, t *state.Task) bool {
+	s := v.Service(t.ServiceID)
+	isLocal := func(tv state.TaskVolume) bool {
+		p := v.PersistentVolume(tv.VolumeID)
+		return p == nil || p.Location.Driver.Local()
+	}
+	if s == nil || s.Spec.Mode.Global != nil || s.Spec.Mode.GlobalJob != nil || s.OneOff != nil || slices.ContainsFunc(t.Volumes, isLocal) {
+		return false
+	}
+	for n := range v.Nodes() {
+		isActive := Reachable(n) && n.Spec.Availability == swarm.NodeAvailabilityActive
+		if n.ID != t.NodeID && isActive && Admits(s, n) && DisksFit(v, t, n) {
+			return true
+		}
+	}
+	return false
+}
+
+// isDeniedDisk reports whether a task must stop because its mount has failed, or because its
+// node cannot attach the disk. In that case, the driver must have confirmed the detach.
+func isDeniedDisk(d *state.Disk, t *state.Task) bool {
+	if a, mayBeAttached := d.AttachmentTo(t.NodeID); mayBeAttached {
+		return slices.Contains(a.Evicted, t.ID)
+	}
+	return d.RefusalOf(t.NodeID) != ""
+}
+
 // addDisk checks a disk with CanAttach, and counts it among those that a task adds to the node, by driver.
 func addDisk(v *state.View, l volumespec.Location, claim *state.VolumeClaim, node *state.Node, added map[string]int64) error {
 	err := CanAttach(v, l, claim, node, added[l.Plugin])
@@ -78,7 +106,9 @@ func CanAttach(v *state.View, l volumespec.Location, claim *state.VolumeClaim, n
 	} else if claim != nil && claim.Spec.Topology != nil {
 		topology = claim.Spec.Topology.Requisite
 	}
-	switch {
+	switch refused := v.Disk(l.ID).RefusalOf(node.ID); {
+	case refused != "":
+		return refusal("%s", refused)
 	case plugin.Error != "":
 		return refusal("CSI driver %s is not ready: %s", l.Plugin, plugin.Error)
 	case plugin.Node == nil:

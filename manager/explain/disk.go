@@ -21,8 +21,12 @@ func explainDisks(v *state.View, t *state.Task, why *finding) {
 		d := query.Deref(v.Disk(tv.LocationID))
 		ref := query.VolumeRef(v, p)
 		failure := query.DiskError(v, p.Location)
-		if a, _ := d.AttachmentTo(t.NodeID); a.State == volumespec.Mounted && a.Error == "" {
+		a, _ := d.AttachmentTo(t.NodeID)
+		if a.State == volumespec.Mounted && a.Error == "" {
 			continue
+		}
+		for _, r := range d.Refusals {
+			why.Evidence = append(why.Evidence, "an earlier attempt: "+r.Message)
 		}
 		if failure == "" {
 			why.Cause = "CSI driver " + p.Location.Plugin + " is " + diskStep(v, &d, ref, t.NodeID)
@@ -34,7 +38,9 @@ func explainDisks(v *state.View, t *state.Task, why *finding) {
 			return
 		}
 		driverLogs(v, p.Location.Plugin, why)
-		if !d.Initialized {
+		if !a.FailingSince.IsZero() {
+			why.fix("check at the provider why node " + a.Hostname + " cannot take disk " + d.Handle + "; the task leaves it if another node can run it")
+		} else if !d.Initialized {
 			why.fix("check the driver's credentials, the options of class " + p.Class + ", and the size and access mode of the claim")
 		}
 		if d.Missing {

@@ -51,6 +51,15 @@ type Disk struct {
 	Metadata map[string]string `json:",omitempty" level:"5"`
 	// ResizeBytes is the size of the last call to expand it, to which ResizeError may refer.
 	ResizeBytes int64 `json:",omitempty" level:"5"`
+	// Refusals are the nodes that get no task with the disk for now, oldest first.
+	Refusals []DiskRefusal `json:",omitempty" level:"5"`
+}
+
+// DiskRefusal is a node to which a driver has repeatedly failed to attach a disk.
+type DiskRefusal struct {
+	NodeID  string
+	At      time.Time
+	Message string
 }
 
 // DiskFault is the failure of a mount under running tasks.
@@ -75,6 +84,8 @@ type DiskAttachment struct {
 	Error   string            `json:",omitempty"` // of the last call
 	// Evicted are the IDs of the tasks that must stop, because their mount has failed.
 	Evicted []string `json:",omitempty"`
+	// FailingSince is when attaching first failed in a way that another node might not.
+	FailingSince time.Time `json:",omitzero" level:"5"`
 }
 
 // DetachReason is why a disk may be detached.
@@ -133,6 +144,19 @@ func (d *Disk) AttachmentTo(nodeID string) (DiskAttachment, bool) {
 		}
 	}
 	return DiskAttachment{}, false
+}
+
+// RefusalOf returns why a node cannot have the disk for now, or "". d may be nil.
+func (d *Disk) RefusalOf(nodeID string) string {
+	if d == nil {
+		return ""
+	}
+	for _, r := range d.Refusals {
+		if r.NodeID == nodeID {
+			return r.Message
+		}
+	}
+	return ""
 }
 
 // WithAttachment returns a copy of d in which a is the attachment to its node.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/containerd/errdefs"
 
@@ -203,6 +204,9 @@ func (s *subject) recordAttachment(o outcome) []state.Change {
 		if o.verb == volumerpc.MountDisk && !errdefs.IsUnavailable(o.err) {
 			a.State = volumespec.Attaching // it may have been detached without shoal
 		}
+		if o.mayBeNodeFault() {
+			s.noteRefusal(&next, &a)
+		}
 	case o.verb == volumerpc.DetachDisk:
 		return put(s.disk.WithoutAttachment(a.NodeID))
 	case o.verb == volumerpc.UnmountDisk:
@@ -210,6 +214,7 @@ func (s *subject) recordAttachment(o outcome) []state.Change {
 	case o.verb == volumerpc.AttachDisk: // the error stays until the mount has succeeded too
 		a.State = volumespec.Attached
 		a.Context = o.result.PublishContext
+		a.FailingSince = time.Time{}
 		if next.IsExclusive() {
 			next.LostNodes = nil
 		}

@@ -34,6 +34,9 @@ const (
 // errPostponed means that a call was not sent, because the fence of its disk comes first.
 var errPostponed = errors.New("the disk is being fenced")
 
+// errNoResponse means that a call has reached its deadline.
+var errNoResponse = errdefs.ErrUnavailable.WithMessage("the driver has not responded within " + volumerpc.DriverTimeout.String())
+
 // lane limits the concurrent calls to a controller role: those about one node, or those about none.
 type lane struct {
 	turn *semaphore.Weighted
@@ -186,7 +189,12 @@ func (r *Reconciler) callNode(ctx context.Context, nodeID string, request volume
 	defer cancel()
 	ctx, stop := r.cancelWhen(ctx, func(v *state.View) bool { return binding.Down(v.Node(nodeID)) })
 	defer stop()
-	return agent.CallDriver(ctx, request)
+	sentAt := time.Now()
+	result, err = agent.CallDriver(ctx, request)
+	if errdefs.IsUnavailable(err) && time.Since(sentAt) >= volumerpc.DriverTimeout {
+		return result, errNoResponse
+	}
+	return result, err
 }
 
 // confirmLeadership keeps a manager that was frozen from acting on its old view.

@@ -20,7 +20,9 @@ func (s *subject) decide() []state.Change {
 	if s.isOnHold() {
 		return nil
 	}
-	for _, step := range []func() []state.Change{s.listOrphan, s.forget, s.request, s.followClass, s.endAttachment, s.beginAttachment, s.updateVolume} {
+	for _, step := range []func() []state.Change{
+		s.listOrphan, s.forget, s.request, s.followClass, s.expireRefusals, s.endAttachment, s.beginAttachment, s.updateVolume,
+	} {
 		if changes := step(); changes != nil {
 			return changes
 		}

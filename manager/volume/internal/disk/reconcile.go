@@ -13,6 +13,7 @@ import (
 
 	"shoal/api/volumerpc"
 	"shoal/manager/controller"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -82,7 +83,7 @@ func (s *subject) nextCheck() time.Duration {
 	switch {
 	case s.lingers():
 		return linger / 4
-	case len(s.calls()) == 0:
+	case len(s.calls()) == 0 && len(query.Deref(s.disk).Refusals) == 0:
 		return 0
 	case slices.ContainsFunc(s.users, func(nodeID string) bool { return s.isAwaited[nodeID] }):
 		return remountEvery

@@ -19,6 +19,7 @@ func PlanRestore(v *state.View, now time.Time) (changes []state.Change) {
 			a.State = volumespec.Attaching
 			a.Reason = ""
 			a.Error = ""
+			a.FailingSince = time.Time{}
 			next = next.WithAttachment(a)
 		}
 		if next != d {

@@ -92,7 +92,7 @@ func (s *subject) isReachable(nodeID string) bool { return binding.Reachable(s.v
 
 // wants reports whether a node is to have the disk.
 func (s *subject) wants(nodeID string) bool {
-	if !slices.Contains(s.users, nodeID) || s.v.FenceOf(s.volume) != nil {
+	if !slices.Contains(s.users, nodeID) || s.v.FenceOf(s.volume) != nil || s.disk.RefusalOf(nodeID) != "" {
 		return false
 	}
 	return !s.disk.IsExclusive() || nodeID == cmp.Or(s.location.NodeID, s.users[0])
