@@ -67,6 +67,8 @@ type DiskRequest struct {
 	Tasks []string `json:",omitempty"`
 	// Initialize allows an empty disk, and creates the directory of its data.
 	Initialize bool `json:",omitempty"`
+	// Recheck means that the driver has restarted, so earlier checks of the mount do not count.
+	Recheck bool `json:",omitempty"`
 }
 
 // DiskResult has the fields of its request's verb.

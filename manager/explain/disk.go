@@ -7,6 +7,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
+	"shoal/manager/orchestrator/update"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -85,6 +86,20 @@ func otherCalls(v *state.View, d *state.Disk, nodeID string) string {
 		return ""
 	}
 	return "; that node gets one call at a time, and also waits for " + strings.Join(query.Bounded(refs), ", ")
+}
+
+// explainDriverUpdate reports whether the update of a CSI driver waits for the mounts on the node of its task, and explains that.
+func explainDriverUpdate(v *state.View, t *state.Task, why *finding) bool {
+	s := v.Service(t.ServiceID)
+	cause := update.AwaitedMount(v, s, t)
+	if cause == "" {
+		return false
+	}
+	why.State = "running, not ready"
+	why.Cause = "the driver is running on node " + query.HostnameOf(v, t.NodeID) + ", and its update is " + cause
+	why.fix("shoal service logs " + s.Spec.Name)
+	why.fix("shoal service rollback " + s.Spec.Name + " # if the new version cannot mount the disk")
+	return true
 }
 
 func driverLogs(v *state.View, plugin string, why *finding) {

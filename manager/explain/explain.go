@@ -16,6 +16,7 @@ import (
 	"shoal/internal/taskstate"
 	"shoal/manager/controller"
 	"shoal/manager/orchestrator"
+	"shoal/manager/orchestrator/update"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -189,7 +190,7 @@ func surveyTasks(v *state.View, s *state.Service, why *finding) (wanted int, wor
 		wanted++
 		counts[t.Status.State]++
 		awaitsLease := v.HasLease(t) && v.NodeGone(t.NodeID)
-		hasTrouble := !t.Status.Available() || awaitsLease || t.Status.Reason.Port()
+		hasTrouble := !t.Status.Available() || awaitsLease || t.Status.Reason.Port() || update.AwaitedMount(v, s, t) != ""
 		if hasTrouble && (worst == nil || trouble(t) > trouble(worst)) {
 			worst = t
 		}

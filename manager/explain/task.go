@@ -42,6 +42,7 @@ func explainTask(v *state.View, t *state.Task, now time.Time) finding {
 	case explainGate(v, t, now, &why):
 	case explainMember(v, t, now, &why):
 	case explainProbe(v, t, &why):
+	case explainDriverUpdate(v, t, &why):
 	default:
 		why.Cause = progress(t, on, now)
 		if t.Status.Err != "" {

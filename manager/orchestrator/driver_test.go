@@ -1,7 +1,10 @@
 package orchestrator_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -103,4 +106,77 @@ func TestDiskThatStaysInUseBlocksNeitherDrainNorMaintenance(t *testing.T) {
 		f.equal(f.nodes("node"), "n2 n3")
 		f.equal(query.Maintenance(f.View(), f.View().Node("n2"), nil).Leaving, 0)
 	})
+}
+
+// mount gives the only task of service db a disk, and returns the node and the record.
+func (f *fleet) mount() (nodeID string, _ *state.Disk) {
+	user := *f.tasks("db")[0]
+	user.Volumes = []state.TaskVolume{{VolumeID: "data", LocationID: "disk"}}
+	location := volumespec.Location{ID: "disk", NodeID: user.NodeID, Storage: volumespec.Storage{Driver: volumespec.CSI}}
+	f.Put(&user, &state.PersistentVolume{ID: "data", Name: "data", Phase: volumespec.Ready, Location: location})
+	f.attach(user.NodeID)
+	return user.NodeID, f.View().Disk("disk")
+}
+
+func (f *fleet) driverOn(nodeID string) *state.Task {
+	tasks := f.tasks("cloud")
+	return tasks[slices.IndexFunc(tasks, func(t *state.Task) bool { return t.NodeID == nodeID })]
+}
+
+func (f *fleet) updatedDrivers(image string) int { return strings.Count(f.images("cloud"), image) }
+
+func TestUpdateOfADriverWaitsForMounts(t *testing.T) {
+	for name, c := range map[string]struct {
+		attachment  state.DiskAttachment
+		isChecked   bool
+		hasFailed   bool
+		isUserReady bool
+		waitsFor    string
+	}{
+		"the mount is not checked yet": {attachment: state.DiskAttachment{State: volumespec.Mounted}, waitsFor: "a check of the mount of volume data"},
+		"it cannot be mounted again": {
+			attachment: state.DiskAttachment{State: volumespec.Attached, CheckedWith: "old", Error: "no bucket"}, waitsFor: "volume data: no bucket",
+		},
+		"its new task is not ready": {isChecked: true, hasFailed: true, waitsFor: "service db to be ready"},
+		"its new task is ready":     {isChecked: true, hasFailed: true, isUserReady: true},
+		"a task has another fault":  {isChecked: true},
+		"the disk has never worked": {attachment: state.DiskAttachment{State: volumespec.Attached, Error: "wrong option"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFleet(t, func(f *fleet) {
+				f.Put(&state.Cluster{FeatureLevel: state.Level})
+				f.create("cloud", everywhere, driver("cloud", runspec.CSINode))
+				f.create("db", scaled(1), placed("node.id==n3")) // the last in the usual order
+				nodeID, d := f.mount()
+				f.update("cloud", runs("cloud:2"))
+				f.equal(f.updatedDrivers("cloud:2"), 1)
+
+				a := c.attachment
+				if c.isChecked {
+					a = state.DiskAttachment{State: volumespec.Mounted, CheckedWith: f.driverOn(nodeID).ID}
+				}
+				a.NodeID = nodeID
+				d = d.WithAttachment(a)
+				if c.hasFailed {
+					d.LastFault = &state.DiskFault{At: time.Now(), Hostname: f.View().Hostname(nodeID)}
+				}
+				replacement := *f.tasks("db")[0]
+				replacement.ID = "replacement"
+				if !c.isUserReady {
+					replacement.Status.NotReady = "probe failed"
+					f.unready[replacement.ID] = true
+				}
+				f.Apply(state.Delete(state.KindTask, f.tasks("db")[0].ID), state.Put(&replacement), state.Put(d))
+				f.settle()
+
+				f.equal(f.converged("cloud"), c.waitsFor == "")
+				if c.waitsFor != "" {
+					f.equal(f.updatedDrivers("cloud:2"), 1)
+					f.explains("cloud", c.waitsFor)
+					f.update("cloud", runs("cloud:3"))
+					f.equal(imageOf(f.View(), f.driverOn(nodeID)), "cloud:3")
+				}
+			})
+		})
+	}
 }

@@ -244,6 +244,7 @@ func (p *planner) update(slots []*slot) {
 	for i, s := range slots {
 		seen[i] = update.Slot{Made: p.madeByUpdate(s), Idle: s.idle(), Urgent: stalled && !p.available(s), Last: p.updatesLast(s)}
 		seen[i].Dirty = len(seen[i].Made) == 0 && !s.closed && p.slotDirty(s) && p.targetRevision(s) == p.svc.Revision
+		p.holdForMounts(s, &seen[i])
 		for j, t := range seen[i].Made {
 			if wanted(t) && t.Status.Available() && t.StartAfter.IsZero() && !p.full() {
 				p.edit(s, t, func(t *state.Task) { t.StartAfter = p.now }) // monitored from now

@@ -6,6 +6,7 @@ import (
 
 	"shoal/api/volumespec"
 	"shoal/manager/binding"
+	"shoal/manager/orchestrator/update"
 	"shoal/raftstore/state"
 )
 
@@ -47,6 +48,14 @@ func resizeStatus(v *state.View, d *state.Disk, p *state.PersistentVolume) (isRe
 		return true, ""
 	}
 	return true, d.ResizeError
+}
+
+// notReady returns why a running task does not count as ready, or "". A CSI driver waits for its mounts in an update.
+func notReady(v *state.View, s *state.Service, t *state.Task) string {
+	if t.Status.NotReady != "" {
+		return t.Status.NotReady
+	}
+	return update.AwaitedMount(v, s, t)
 }
 
 // DiskError returns the last failure of a driver with the disk of a location, except that of a resize, or "".

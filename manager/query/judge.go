@@ -105,7 +105,7 @@ func (j *judge) tasks(yield func(*converge.Task) bool) {
 			ID: t.ID, NodeID: t.NodeID, Slot: t.Slot, State: t.Status.State, Desired: t.Desired,
 			Err: t.Status.Err, Message: message, JobIteration: t.JobIteration,
 			CreatedAt: t.CreatedAt, UpdatedAt: t.ChangedAt(), Restarts: t.Restarts.Count, QuickRestarts: t.Restarts.Quick,
-			NotReady: t.Status.NotReady, Reason: reason, Brief: restart.Brief(t), Node: converge.Node{Down: true, Unavailable: true},
+			NotReady: notReady(j.view, j.service, t), Reason: reason, Brief: restart.Brief(t), Node: converge.Node{Down: true, Unavailable: true},
 		}
 		if n := j.view.Node(t.NodeID); n != nil {
 			task.Node = converge.NodeOf(n.Status.State, n.Spec.Availability)

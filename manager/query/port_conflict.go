@@ -48,8 +48,10 @@ func (c portConflicts) Describe(s *state.Service) string {
 // statusError returns the error of a task. For a running task without one, it
 // returns why it is not ready or the port conflicts of its service, which service ps then shows.
 func (j *taskJoin) statusError(t *state.Task) string {
-	if t.Status.State == taskstate.Running && t.Status.NotReady != "" {
-		return converge.NotReadyPrefix + t.Status.NotReady
+	if t.Status.State == taskstate.Running {
+		if cause := notReady(j.view, j.view.Service(t.ServiceID), t); cause != "" {
+			return converge.NotReadyPrefix + cause
+		}
 	}
 	if t.Status.Err != "" || t.Status.State != taskstate.Running || len(t.Status.Addrs) == 0 {
 		return t.Status.Err

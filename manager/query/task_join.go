@@ -125,7 +125,7 @@ func (j *taskJoin) Show(t *state.Task) any {
 		out.Spec.Run = r.Run
 	}
 	if t.Status.State == taskstate.Running {
-		out.NotReady = t.Status.NotReady
+		out.NotReady = notReady(j.view, j.view.Service(t.ServiceID), t)
 	}
 	if out.Spec.Run == nil && out.NotReady == "" && out.RoutePort == "" && out.Warning == "" {
 		return new(plain)

@@ -86,6 +86,8 @@ type DiskAttachment struct {
 	Evicted []string `json:",omitempty"`
 	// FailingSince is when attaching first failed in a way that another node might not.
 	FailingSince time.Time `json:",omitzero" level:"5"`
+	// CheckedWith is the ID of the driver's task under which the mount has last worked. A FUSE mount ends with that task.
+	CheckedWith string `json:",omitempty" level:"5"`
 }
 
 // DetachReason is why a disk may be detached.

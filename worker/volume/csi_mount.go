@@ -133,7 +133,7 @@ func (a *Agent) mountDisk(ctx context.Context, p place, r volumerpc.DiskRequest)
 // confirmMount lets the tasks of a request start on a mount that works.
 func (a *Agent) confirmMount(ctx context.Context, p place, m diskMount, r volumerpc.DiskRequest) error {
 	isConfirmed := m.IsComplete && slices.Equal(m.Tasks, r.Tasks)
-	if isConfirmed && time.Since(m.CheckedAt).Abs() < volumerpc.MountTime {
+	if isConfirmed && !r.Recheck && time.Since(m.CheckedAt).Abs() < volumerpc.MountTime {
 		return nil
 	}
 	mountPoint := a.drivers.MountPoint(p.Location)
@@ -141,7 +141,7 @@ func (a *Agent) confirmMount(ctx context.Context, p place, m diskMount, r volume
 	switch {
 	case errdefs.IsUnavailable(err) && isConfirmed && a.probes.overdue(mountPoint) > volumerpc.MountTime:
 		return errMountHung
-	case errdefs.IsUnavailable(err) && isConfirmed: // it may only be busy
+	case errdefs.IsUnavailable(err) && isConfirmed && !r.Recheck: // it may only be busy
 		return nil
 	case errdefs.IsUnavailable(err):
 		return err

@@ -35,6 +35,8 @@ type Slot struct {
 	Urgent bool
 	// Last: the slot's task asks to be replaced after the others, as the primary of a database does.
 	Last bool
+	// AwaitsMounts: the slot of a CSI driver is not finished, although its new task runs.
+	AwaitsMounts bool
 	// Made are the tasks that this update put here, oldest first. They are of
 	// the service's revision and took the place of one that was outdated.
 	Made []*state.Task
@@ -180,7 +182,7 @@ func survey(slots []Slot, c swarm.UpdateConfig, retries uint64, once bool, resum
 			p.recordFailed(t)
 		}
 		through, ok := whenThrough(made)
-		if !ok {
+		if !ok || s.AwaitsMounts {
 			p.inFlight++
 			continue
 		}

@@ -64,9 +64,10 @@ func pastDiskFaults(f facts) (found []condition) {
 			continue
 		}
 		c := ofVolume(f.view, p, "remounted/"+d.LocationID)
-		c.summary = "the tasks of volume " + p.Name + " were stopped to mount its disk again; unsynced writes may be lost"
+		c.summary = "the mount of volume " + p.Name + " has failed, and its tasks were replaced; unsynced writes may be lost"
 		c.cause = "on node " + d.LastFault.Hostname + ", " + d.LastFault.Message
-		c.fix = "check the kernel log of node " + d.LastFault.Hostname + ", and whether disk " + d.Handle + " was detached at the provider"
+		c.fix = "unless a FUSE driver has restarted, check the kernel log of node " + d.LastFault.Hostname +
+			", and whether disk " + d.Handle + " was detached at the provider"
 		c.at = d.LastFault.At
 		c.notice = true
 		found = append(found, c)

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -109,9 +110,10 @@ func (s *subject) requestFor(c call) volumerpc.DiskRequest {
 // outcome is a call that has returned.
 type outcome struct {
 	call
-	size   int64 // of the request
-	result volumerpc.DiskResult
-	err    error
+	size       int64  // of the request
+	driverTask string // on its node, when it was sent
+	result     volumerpc.DiskResult
+	err        error
 }
 
 func (o outcome) message(plugin string) string {
@@ -179,6 +181,16 @@ func (s *subject) recordCreation(o outcome) []state.Change {
 	return s.putIfChanged(&next)
 }
 
+// noteFault evicts the tasks on a mount that has failed. They may have exited because of it already.
+func (s *subject) noteFault(next *state.Disk, a *state.DiskAttachment, fault string) {
+	isKnown := len(a.Evicted) > 0
+	a.Evicted = slices.DeleteFunc(slices.Clone(s.tasks[a.NodeID]), func(id string) bool { return s.v.Task(id).Status.State < taskstate.Starting })
+	wasInUse := len(a.Evicted) > 0 || a.State == volumespec.Mounted
+	if wasInUse && !isKnown {
+		next.LastFault = &state.DiskFault{At: s.now.UTC().Round(0), Hostname: a.Hostname, Message: plain.Line(fault, maxErrorBytes)}
+	}
+}
+
 func (s *subject) recordAttachment(o outcome) []state.Change {
 	a, _ := s.disk.AttachmentTo(o.attachment.NodeID)
 	if a.ID != o.attachment.ID || a.State != o.attachment.State { // its node was declared off meanwhile
@@ -187,10 +199,7 @@ func (s *subject) recordAttachment(o outcome) []state.Change {
 	next := *s.disk
 	isOnlyCheck := o.verb == volumerpc.MountDisk && a.State == volumespec.Mounted && !s.isAwaited[a.NodeID]
 	if o.result.Fault != "" {
-		a.Evicted = slices.DeleteFunc(slices.Clone(s.tasks[a.NodeID]), func(id string) bool { return s.v.Task(id).Status.State < taskstate.Starting })
-	}
-	if len(a.Evicted) > 0 && len(o.attachment.Evicted) == 0 {
-		next.LastFault = &state.DiskFault{At: s.now.UTC().Round(0), Hostname: a.Hostname, Message: plain.Line(o.result.Fault, maxErrorBytes)}
+		s.noteFault(&next, &a, o.result.Fault)
 	}
 	switch {
 	case isOnlyCheck && errdefs.IsUnavailable(o.err):
@@ -222,6 +231,7 @@ func (s *subject) recordAttachment(o outcome) []state.Change {
 		a.State = volumespec.Mounted
 		a.Error = ""
 		a.Evicted = nil
+		a.CheckedWith = cmp.Or(o.driverTask, a.CheckedWith)
 		next.Initialized = true
 		next.Foreign = false
 		next.Missing = false

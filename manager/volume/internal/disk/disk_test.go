@@ -170,6 +170,34 @@ func TestOnlyFailedMountEvictsTasks(t *testing.T) {
 	}
 }
 
+func TestMountIsCheckedAgainUnderANewDriver(t *testing.T) {
+	w := newCloud(t)
+	w.start("a")
+	w.expect("create", "attach a", "mount a")
+	for _, step := range []struct {
+		name        string
+		run         func()
+		isRecheck   bool
+		checkedWith string
+	}{
+		{"the same driver", func() {}, false, "driver-a"},
+		{"a second has started", func() { w.Put(statetest.Task("next", "driver", 0, "a", statetest.Observed(taskstate.Running))) }, false, "driver-a"},
+		{"the mount is busy once the first has ended", func() {
+			w.observe("driver-a", taskstate.Shutdown)
+			w.failures[volumerpc.MountDisk] = errdefs.ErrUnavailable
+		}, true, "driver-a"},
+		{"it works", func() { clear(w.failures) }, true, "next"},
+		{"the next check", func() {}, false, "next"},
+	} {
+		step.run()
+		w.expect("mount a")
+		a, _ := w.View().Disk("location").AttachmentTo("a")
+		if isRecheck := w.requests[volumerpc.MountDisk].Recheck; isRecheck != step.isRecheck || a.CheckedWith != step.checkedWith {
+			t.Errorf("%s: Recheck is %t, CheckedWith is %q", step.name, isRecheck, a.CheckedWith)
+		}
+	}
+}
+
 func TestHungMountIsAProblemAndEvictsNothing(t *testing.T) {
 	w := newCloud(t)
 	w.start("a")

@@ -103,6 +103,10 @@ func (r *Reconciler) perform(ctx context.Context, s *subject, c call) outcome {
 func (r *Reconciler) send(ctx context.Context, s *subject, c call) outcome {
 	request := s.requestFor(c)
 	o := outcome{call: c, size: request.Parameters.Size}
+	if c.isForNode() {
+		o.driverTask = s.driverTask(c.attachment.NodeID)
+		request.Recheck = o.driverTask != "" && o.driverTask != c.attachment.CheckedWith
+	}
 	switch {
 	case c.isForNode():
 		o.result, o.err = r.callNode(ctx, c.attachment.NodeID, request)

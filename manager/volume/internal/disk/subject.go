@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/api/runspec"
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
@@ -128,6 +129,23 @@ func (s *subject) mode() volumespec.DiskMode {
 		return volumespec.DiskExclusive
 	}
 	return binding.DiskMode(s.v.ClaimOf(s.owner).Spec.Access, s.location.External)
+}
+
+// driverTask returns the ID of the task with the node role on a node, or "" unless exactly one is running.
+func (s *subject) driverTask(nodeID string) (id string) {
+	if !s.v.HasLevel(state.LevelDiskFaults) {
+		return ""
+	}
+	for t := range s.v.TasksOfNode(nodeID) {
+		if t.Status.State != taskstate.Running || !s.v.CSIOf(t.ServiceID, t.Revision).Provides(s.location.Plugin, runspec.CSINode) {
+			continue
+		}
+		if id != "" { // the older one may still serve the mounts
+			return ""
+		}
+		id = t.ID
+	}
+	return id
 }
 
 // isDirect reports whether the driver is known to have no attach step.

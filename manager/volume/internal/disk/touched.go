@@ -3,6 +3,7 @@ package disk
 import (
 	"slices"
 
+	"shoal/internal/taskstate"
 	"shoal/manager/binding"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -90,6 +91,11 @@ func touchTask(v *state.View, e state.Event, t *state.Task, wake func(string)) {
 	}
 	for _, tv := range t.Volumes {
 		touchVolume(v.VolumeOfDisk(tv.LocationID), wake)
+	}
+	if t.Status.State >= taskstate.Running && v.CSIOf(t.ServiceID, t.Revision) != nil { // its mounts may have ended with it
+		for d := range v.DisksOfNode(t.NodeID) {
+			wake(d.LocationID)
+		}
 	}
 }
 
