@@ -85,7 +85,13 @@ func (w *world) CallDriver(_ context.Context, r volumerpc.DiskRequest) (volumerp
 	if w.maxBytes > 0 {
 		disk.Capacity = min(disk.Capacity, w.maxBytes)
 	}
-	return volumerpc.DiskResult{Disk: disk, NeedsGrowing: true, Fault: w.fault, Hung: w.isHung, Foreign: w.isForeign && r.Verb == volumerpc.MountDisk}, w.failures[r.Verb]
+	result := volumerpc.DiskResult{Disk: disk, NeedsGrowing: true}
+	if r.Verb == volumerpc.MountDisk || r.Verb == volumerpc.GrowDisk {
+		result.Fault = w.fault
+		result.Hung = w.isHung
+		result.Foreign = w.isForeign
+	}
+	return result, w.failures[r.Verb]
 }
 
 func (w *world) volume() *state.PersistentVolume { return w.View().PersistentVolume("volume") }
@@ -164,10 +170,12 @@ func TestOnlyFailedMountEvictsTasks(t *testing.T) {
 	}
 	clear(w.failures)
 	w.fault = "input/output error"
-	w.expect("mount a", "attach a")
+	w.expect("mount a", "attach a", "mount a")
 	if fault := query.Deref(w.View().Disk("location").LastFault); !binding.Evicted(w.View(), w.View().Task("task-a")) || fault.Message != w.fault {
 		t.Errorf("the task was not evicted for %+v", fault)
 	}
+	w.observe("task-a", taskstate.Preparing) // as its replacement
+	w.expect("attach a", "mount a", "attach a", "mount a")
 }
 
 func TestMountIsCheckedAgainUnderANewDriver(t *testing.T) {

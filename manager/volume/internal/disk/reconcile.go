@@ -54,8 +54,11 @@ func (r *Reconciler) Reconcile(ctx context.Context, locationID string) (time.Dur
 	type attempt struct {
 		verb                 volumerpc.DiskVerb
 		nodeID, attachmentID string
+		isEvicting           bool // so that a failed mount is replaced as soon as its tasks have stopped
 	}
-	attemptOf := func(c call) attempt { return attempt{c.verb, c.attachment.NodeID, c.attachment.ID} }
+	attemptOf := func(c call) attempt {
+		return attempt{c.verb, c.attachment.NodeID, c.attachment.ID, len(c.attachment.Evicted) > 0}
+	}
 	tried := map[attempt]bool{}
 	var failures error
 	for ctx.Err() == nil {
