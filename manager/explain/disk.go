@@ -108,10 +108,11 @@ func driverLogs(v *state.View, plugin string, why *finding) {
 	if controller != nil && controller != node {
 		why.fix("shoal service logs " + controller.Spec.Name)
 	}
-	if node == nil {
-		why.fix("deploy CSI driver " + plugin + " again")
-	} else {
+	switch {
+	case node != nil:
 		why.fix("shoal service logs " + node.Spec.Name)
+	case v.Whole().CSIService(plugin, runspec.CSINode) == nil: // else it is in a stack that the reader cannot see
+		why.fix("deploy CSI driver " + plugin + " again")
 	}
 }
 
