@@ -17,7 +17,10 @@ func (l *Lab) DiskDir() string { return filepath.Join(l.Dir(), "disks") }
 // LoadLoopDriver creates DiskDir, and loads the image lab/loopcsi:debian into all engines.
 // The program is built from integration/lab/loopcsi. The image also contains BusyBox.
 func (l *Lab) LoadLoopDriver(ctx context.Context, program string) error {
-	tools := debian.RootFS{Name: "xfs", Packages: []string{"xfsprogs"}, Programs: []string{"usr/sbin/mkfs.xfs", "usr/sbin/xfs_growfs"}}
+	tools := debian.RootFS{
+		Name: "loopcsi", Packages: []string{"xfsprogs", "mergerfs"},
+		Programs: []string{"usr/sbin/mkfs.xfs", "usr/sbin/xfs_growfs", "usr/bin/mergerfs"},
+	}
 	file, err := tools.Tar(ctx)
 	if err != nil {
 		return err

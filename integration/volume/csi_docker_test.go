@@ -43,45 +43,56 @@ type cloud struct {
 	user harness.User
 }
 
-func TestCSI(t *testing.T) {
-	t.Parallel()
+func newCloud(t testing.TB) cloud {
+	t.Helper()
 	s := harness.FormSite(t, 3, 1, lab.HostConfig{Engine: "newest"})
 	c := cloud{s, harness.User{Host: s.Host(1), Dir: t.TempDir()}}
 	s.DeployLoopDriver(t, "-zone h3=b -token correct-token")
 	c.run(t, "echo token=correct-token | shoal secret create token -")
 	c.run(t, createClass+"--secret token --opt label=shoal --fs-type xfs --mount-opt noatime cloud")
-	s.Parallel(t, harness.Scenarios{
-		"Copies":        c.copies,
-		"Trash":         c.trash,
-		"FailedMount":   c.failedMount,
-		"Register":      c.register,
-		"WrongSecret":   c.wrongSecret,
-		"Manifest":      c.manifest,
-		"ClusterVolume": c.clusterVolume,
-	})
-	t.Run("UnderWrites", c.underWrites)
+	return c
 }
 
-func (c cloud) run(t *testing.T, script string, want ...string) string {
+func TestCSI(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	c.Parallel(t, harness.Scenarios{
+		"Copies":            c.copies,
+		"Trash":             c.trash,
+		"FailedMount":       c.failedMount,
+		"Register":          c.register,
+		"WrongSecret":       c.wrongSecret,
+		"Manifest":          c.manifest,
+		"ClusterVolume":     c.clusterVolume,
+		"RefusedAttachment": c.refusedAttachment,
+		"RefusedResize":     c.refusedResize,
+	})
+	t.Run("StuckAttachment", c.stuckAttachment)
+	t.Run("FUSE", c.fuse)
+	t.Run("UnderWrites", c.underWrites)
+	t.Run("FailedStaging", c.failedStaging) // removes the driver
+}
+
+func (c cloud) run(t testing.TB, script string, want ...string) string {
 	t.Helper()
 	return strings.TrimSpace(c.user.Expect(t, script, 0, want...))
 }
 
 // mount creates a service that has the volume of the same name at /data.
-func (c cloud) mount(t *testing.T, name string, flags ...string) {
+func (c cloud) mount(t testing.TB, name string, flags ...string) {
 	t.Helper()
 	c.run(t, fmt.Sprintf("shoal service create --quiet --no-resolve-image --stop-signal KILL --update-monitor 1ms --wait-timeout 2m "+
 		"--name %s --mount type=cluster,source=%[1]s,target=/data %s %s sleep 1d", name, strings.Join(flags, " "), csiImage))
 }
 
 // diskOf returns the driver's ID of a volume's disk.
-func (c cloud) diskOf(t *testing.T, volume string) string {
+func (c cloud) diskOf(t testing.TB, volume string) string {
 	t.Helper()
 	return c.run(t, "shoal volume inspect --format '{{.Disk.Handle}}' "+volume)
 }
 
 // awaitDisk waits until the driver has a disk in a state, such as "free" or "attached-h2".
-func (c cloud) awaitDisk(t *testing.T, disk, state string) {
+func (c cloud) awaitDisk(t testing.TB, disk, state string) {
 	t.Helper()
 	harness.WaitFor(t, disk+" to be "+state, func() (string, bool) {
 		files, _ := os.ReadDir(filepath.Join(c.DiskDir(), disk))
@@ -91,7 +102,7 @@ func (c cloud) awaitDisk(t *testing.T, disk, state string) {
 }
 
 // purge waits until neither the disk nor a loop device for it is left.
-func (c cloud) purge(t *testing.T, volume string) {
+func (c cloud) purge(t testing.TB, volume string) {
 	t.Helper()
 	disk := c.diskOf(t, volume)
 	c.run(t, "shoal volume rm --purge "+volume)

@@ -41,7 +41,7 @@ func (d *driver) CreateVolume(_ context.Context, r *csi.CreateVolumeRequest) (*c
 	if err != nil {
 		return nil, err
 	}
-	disk, err := d.store.create(r.Name, zone, r.Parameters[labelKey], size)
+	disk, err := d.store.create(r.Name, zone, r.Parameters, size)
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,7 @@
 // to one node at a time, and fails all I/O of a node from which it has been detached.
 //
 // Disks are XFS images in a directory that all instances share. The instances must also share a kernel, as the
-// hosts of a lab do. Each serves both roles at $CSI_ENDPOINT, and needs mount, mkfs.xfs and xfs_growfs.
+// hosts of a lab do. Each serves both roles at $CSI_ENDPOINT, and needs mount, mkfs.xfs, xfs_growfs and mergerfs.
 package main
 
 import (
@@ -83,7 +83,7 @@ func (d *driver) serve(socket string) error {
 	if err != nil {
 		return err
 	}
-	server := grpc.NewServer(grpc.ChainUnaryInterceptor(d.serialize, d.authenticate))
+	server := grpc.NewServer(grpc.ChainUnaryInterceptor(d.injectFaults, d.serialize, d.authenticate))
 	csi.RegisterIdentityServer(server, d)
 	csi.RegisterControllerServer(server, d)
 	csi.RegisterNodeServer(server, d)

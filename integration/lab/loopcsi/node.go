@@ -47,14 +47,23 @@ func (d *driver) NodeStageVolume(_ context.Context, r *csi.NodeStageVolumeReques
 	}
 	// The shared kernel may still have this file system mounted for a previous node.
 	options := append([]string{"nouuid"}, r.VolumeCapability.GetMount().GetMountFlags()...)
-	return &csi.NodeStageVolumeResponse{}, run("mount", "-t", fsType, "-o", strings.Join(options, ","), device.Name(), r.StagingTargetPath)
+	mount := func(dir string) error {
+		return run("mount", "-t", fsType, "-o", strings.Join(options, ","), device.Name(), dir)
+	}
+	if d.store.hasFault(disk.id, throughFUSE) {
+		return &csi.NodeStageVolumeResponse{}, stageThroughFUSE(disk.id, r.StagingTargetPath, mount)
+	}
+	return &csi.NodeStageVolumeResponse{}, mount(r.StagingTargetPath)
 }
 
 func (*driver) NodeUnstageVolume(_ context.Context, r *csi.NodeUnstageVolumeRequest) (*csi.NodeUnstageVolumeResponse, error) {
 	if err := cmp.Or(required("volume_id", r.VolumeId), required("staging_target_path", r.StagingTargetPath)); err != nil {
 		return nil, err
 	}
-	return &csi.NodeUnstageVolumeResponse{}, unmount(r.StagingTargetPath)
+	if err := unmount(r.StagingTargetPath); err != nil {
+		return nil, err
+	}
+	return &csi.NodeUnstageVolumeResponse{}, releaseBacking(r.VolumeId)
 }
 
 func (*driver) NodePublishVolume(_ context.Context, r *csi.NodePublishVolumeRequest) (*csi.NodePublishVolumeResponse, error) {
@@ -103,7 +112,7 @@ func (d *driver) NodeExpandVolume(_ context.Context, r *csi.NodeExpandVolumeRequ
 // isMounted does not stat the path, which fails after a revocation.
 func isMounted(path string) bool {
 	mounts, _ := os.ReadFile("/proc/self/mounts") // always readable
-	return strings.Contains(string(mounts), " "+path+" "+fsType+" ")
+	return strings.Contains(string(mounts), " "+path+" ")
 }
 
 func unmount(path string) error {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
@@ -12,8 +13,11 @@ import (
 const (
 	zoneKey     = "zone"
 	defaultZone = "a"
-	// labelKey is the only parameter: the label of the file system.
+	// labelKey is the only parameter of a class: the label of the file system.
 	labelKey = "label"
+	// metadataPrefix starts the parameters that an orchestrator adds.
+	metadataPrefix = "csi.storage.k8s.io/"
+	claimKey       = metadataPrefix + "pvc/name"
 	// fsType is not ext4, whose online expansion needs CAP_SYS_RESOURCE. Many CI machines lack that.
 	fsType = "xfs"
 	// minBytes is the smallest size that mkfs.xfs accepts.
@@ -45,7 +49,7 @@ func checkCapabilities(capabilities ...*csi.VolumeCapability) error {
 
 func checkParameters(parameters map[string]string) error {
 	for key := range parameters {
-		if key != labelKey {
+		if key != labelKey && !strings.HasPrefix(key, metadataPrefix) {
 			return status.Errorf(codes.InvalidArgument, "unknown parameter %q; the only one is %s", key, labelKey)
 		}
 	}

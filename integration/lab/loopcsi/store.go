@@ -15,11 +15,13 @@ import (
 )
 
 // store is the shared directory. It has a file for each node, and a directory for each disk with the files
-// image and zone, and an empty one that is named after the disk's state.
+// image, zone and claim, and an empty one that is named after the disk's state.
 //
 // A state changes by a rename, which fails if another instance was first. So there is no lock that a frozen or
 // killed instance could hold, and any instance can finish an interrupted call.
 type store struct{ dir string }
+
+const claimFile = "claim"
 
 type state string
 
@@ -60,7 +62,7 @@ func (s store) find(id string) (disk, error) {
 }
 
 // create returns the disk of that name, which may have existed with other properties.
-func (s store) create(name, zone, label string, size int64) (disk, error) {
+func (s store) create(name, zone string, parameters map[string]string, size int64) (disk, error) {
 	id := fmt.Sprintf("disk-%.6x", sha256.Sum256([]byte(name)))
 	dir, err := os.MkdirTemp(s.dir, "tmp-")
 	if err != nil {
@@ -69,8 +71,9 @@ func (s store) create(name, zone, label string, size int64) (disk, error) {
 	draft := disk{dir: dir}
 	err = errors.Join(
 		os.WriteFile(filepath.Join(dir, "zone"), []byte(zone), 0o600),
+		os.WriteFile(filepath.Join(dir, claimFile), []byte(parameters[claimKey]), 0o600),
 		os.WriteFile(draft.marker(free), nil, 0o600),
-		run("mkfs.xfs", "-q", "-L", label, "-d", fmt.Sprintf("file,name=%s,size=%d", draft.image(), size&^0xfff)),
+		run("mkfs.xfs", "-q", "-L", parameters[labelKey], "-d", fmt.Sprintf("file,name=%s,size=%d", draft.image(), size&^0xfff)),
 		os.Truncate(draft.image(), size),
 	)
 	if err == nil {
