@@ -36,6 +36,7 @@ type cloud struct {
 	wasRestored    bool
 	isDetachBroken bool
 	interruption   interruption
+	faults         driverFaults
 }
 
 type cloudDisk struct {
@@ -43,6 +44,8 @@ type cloudDisk struct {
 	attachedTo           string
 	// staged has the hosts with a mount. It is false for one that is stale.
 	staged map[string]bool
+	// servedBy has the driver's container for each host with a FUSE mount.
+	servedBy map[string]string
 }
 
 // cloudDriver is the program of the driver's tasks on one host. It fails the run if calls are out of order.
@@ -158,7 +161,7 @@ func (d *cloudDriver) ListVolumes(context.Context, *csi.ListVolumesRequest) (*cs
 func (d *cloudDriver) CreateVolume(_ context.Context, r *csi.CreateVolumeRequest) (*csi.CreateVolumeResponse, error) {
 	id := diskOf(r)
 	size := r.GetCapacityRange().GetRequiredBytes()
-	d.disks[id] = cmp.Or(d.disks[id], &cloudDisk{size: size, fileSystemSize: size, staged: map[string]bool{}})
+	d.disks[id] = cmp.Or(d.disks[id], &cloudDisk{size: size, fileSystemSize: size, staged: map[string]bool{}, servedBy: map[string]string{}})
 	if d.disks[id].size < size {
 		return nil, status.Error(codes.AlreadyExists, "the disk has another size")
 	}
@@ -181,7 +184,10 @@ func (d *cloudDriver) DeleteVolume(_ context.Context, r *csi.DeleteVolumeRequest
 	return &csi.DeleteVolumeResponse{}, os.RemoveAll(filepath.Join(d.dir, r.GetVolumeId()))
 }
 
-func (d *cloudDriver) ControllerPublishVolume(_ context.Context, r *csi.ControllerPublishVolumeRequest) (*csi.ControllerPublishVolumeResponse, error) {
+func (d *cloudDriver) ControllerPublishVolume(ctx context.Context, r *csi.ControllerPublishVolumeRequest) (*csi.ControllerPublishVolumeResponse, error) {
+	if err := d.failAttachment(ctx, r); err != nil {
+		return nil, err
+	}
 	disk := d.disks[r.GetVolumeId()]
 	disk.attachedTo = cmp.Or(disk.attachedTo, r.GetNodeId())
 	if disk.attachedTo != r.GetNodeId() {
@@ -232,8 +238,15 @@ func (d *cloudDriver) NodeStageVolume(_ context.Context, r *csi.NodeStageVolumeR
 	if disk.attachedTo != d.host || r.GetPublishContext()["host"] != d.host {
 		return nil, status.Error(codes.Internal, "no such device")
 	}
+	if d.faults.noStaging {
+		return nil, status.Error(codes.Internal, "the mount has failed")
+	}
 	if _, isStaged := disk.staged[d.host]; !isStaged {
 		disk.staged[d.host] = true
+		delete(disk.servedBy, d.host)
+		if drivers := d.hosts[d.host].drivers(); d.faults.isFUSE && len(drivers) > 0 {
+			disk.servedBy[d.host] = drivers[0]
+		}
 	}
 	return &csi.NodeStageVolumeResponse{}, nil
 }
@@ -250,7 +263,9 @@ func (d *cloudDriver) NodeUnpublishVolume(_ context.Context, r *csi.NodeUnpublis
 	if len(d.hosts[d.host].usersOf(r.GetVolumeId())) > 0 {
 		d.failf(callOrder, "disk %s is unmounted on %s while a container writes to it", r.GetVolumeId(), d.host)
 	}
-	os.Remove(r.GetTargetPath())
+	if err := os.Remove(r.GetTargetPath()); err != nil && d.faults.noStaging {
+		return nil, status.Error(codes.Internal, "no mount point specified")
+	}
 	return &csi.NodeUnpublishVolumeResponse{}, nil
 }
 
@@ -294,9 +309,12 @@ func (d *dockerd) DialDriver(ctx context.Context, socket string) (net.Conn, erro
 
 func (*dockerd) ShareMounts(dir string) error { return os.MkdirAll(dir, 0o700) }
 
-func (*dockerd) IsMountPoint(dir string) bool {
-	_, err := os.Readlink(dir)
-	return err == nil
+func (d *dockerd) IsMountPoint(dir string) bool {
+	if _, err := os.Readlink(dir); err != nil {
+		return false
+	}
+	d.cloud.locked(func() { d.cloud.failIfEnded(d.host, filepath.Base(filepath.Dir(dir)), dir) })
+	return true
 }
 
 func (d *dockerd) RemoveMountPoint(dir string) error {

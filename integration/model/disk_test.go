@@ -166,13 +166,17 @@ func (c *cluster) resize(args []string) {
 	onVolume(fmt.Sprint("volume resize REF ", v.Location.Size+1<<30))(c, args)
 }
 
-// checkMounts finds a container on a disk that its host has lost since it mounted it.
+// checkMounts finds a container on a disk that its host has lost since it mounted it, or that it cannot enter.
 func (c *cluster) checkMounts() {
 	c.cloud.locked(func() {
 		for id, disk := range c.cloud.disks {
 			for _, h := range c.workers {
-				if len(h.engine.usersOf(id)) > 0 && !disk.staged[h.name] {
+				switch {
+				case len(h.engine.usersOf(id)) == 0:
+				case !disk.staged[h.name]:
 					c.failf(callOrder, "a container on %s uses a stale mount of disk %s", h.name, id)
+				case disk.servedBy[h.name] != "":
+					c.cloud.checkTraversal(id)
 				}
 			}
 		}

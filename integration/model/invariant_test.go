@@ -28,6 +28,7 @@ const (
 	fenced      invariant = "fenced"        // a failover starts no task while the previous one runs
 	callOrder   invariant = "call order"    // a disk is on one host at a time, and is unmounted and detached only when that is safe
 	tidy        invariant = "tidy"          // in the end, each disk has a volume and is attached only where it is used
+	usable      invariant = "usable"        // any user can write through FUSE, also once an update of the driver has succeeded
 	expected    invariant = "expected"      // the outcome that a script names
 	harness     invariant = "harness error" // a call failed that must succeed
 )

@@ -88,6 +88,7 @@ func (c *cluster) abandonsData(command string) bool {
 func (c *cluster) checkRecovery() {
 	c.logf("--- recovery")
 	c.breakFence(false)
+	c.repairDriver(nil)
 	c.cloud.locked(func() { c.cloud.interruption.victim = "" })
 	c.repairHosts()
 	c.wait(10 * time.Second)

@@ -115,6 +115,8 @@ func (g *generator) argument(param, workload string) string {
 		return pick(g, "in", "out", "both")
 	case "VICTIM":
 		return pick(g, victims()...)
+	case "FAULT":
+		return pick(g, slices.Sorted(maps.Keys(driverFaultSetters()))...)
 	case "MOMENT":
 		return pick(g, moments()...)
 	case "PERCENT":
