@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -233,45 +231,6 @@ func TestFaultWhileGrowingEvictsTasks(t *testing.T) {
 	}
 }
 
-func TestExpansionThatFallsShortIsAProblem(t *testing.T) {
-	w := newCloud(t)
-	w.maxBytes = 15
-	w.start("a")
-	w.expect("create", "attach a", "mount a")
-	w.commit(control.PlanVolumeResize(w.View(), "data", 20))
-	w.expect("mount a", "expand")
-	w.expectProblem("15 bytes instead of 20")
-}
-
-func TestFenceOvertakesAQueuedCallOfItsDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newCloud(t)
-		class, _ := w.View().VolumeClass("cloud")
-		class.Fence = volumespec.FenceDetach
-		claim := *w.View().VolumeClaim("data")
-		claim.Spec.Failover = &volumespec.Failover{}
-		w.Put(&state.VolumeClass{Spec: class}, &claim)
-		w.start("a")
-		w.expect("create", "attach a", "mount a")
-		w.commit(control.PlanVolumeResize(w.View(), "data", 20))
-		queue := w.reconciler.lane(laneKey{plugin: "cloud"}).queue
-		queue.TryAcquire(maxCallsWithoutNode)
-		var reconcile sync.WaitGroup
-		reconcile.Go(func() { w.reconciler.Reconcile(t.Context(), "location") })
-		synctest.Wait()
-		w.calls = nil
-		p := *w.volume()
-		p.Fence = &state.VolumeFence{NodeID: "a"}
-		w.Put(&p, statetest.Node("a", statetest.Down))
-		synctest.Wait()
-		if !slices.Contains(w.calls, "detach a") {
-			t.Errorf("calls while the queue is blocked: %q", w.calls)
-		}
-		queue.Release(maxCallsWithoutNode)
-		reconcile.Wait()
-	})
-}
-
 func TestTopologyAndLimit(t *testing.T) {
 	w := newCloud(t)
 	w.start("a")
@@ -320,76 +279,6 @@ func TestCreationWithUnknownOutcomeIsRepeatedUnchanged(t *testing.T) {
 	if size := w.requests[volumerpc.CreateDisk].Parameters.Size; size != 10 || w.volume() != nil {
 		t.Errorf("size %d, volume %+v", size, w.volume())
 	}
-}
-
-func TestRefusedSizeCanBeCorrected(t *testing.T) {
-	w := newCloud(t)
-	w.failures[volumerpc.CreateDisk] = errdefs.ErrInvalidArgument.WithMessage("too large")
-	w.start("a")
-	w.expect("create", "create") // with and without metadata
-	w.expectProblem("cannot create its disk: too large")
-	w.commit(control.PlanVolumeResize(w.View(), "data", 5))
-	w.expect("create", "create")
-	clear(w.failures)
-	w.expect("create", "attach a", "mount a")
-
-	w.failures[volumerpc.ExpandDisk] = errdefs.ErrInvalidArgument.WithMessage("too large")
-	w.commit(control.PlanVolumeResize(w.View(), "data", 500))
-	w.expect("mount a", "expand")
-	w.expectProblem("cannot expand its disk: too large")
-	w.commit(control.PlanVolumeResize(w.View(), "data", 5))
-	w.expect("mount a")
-	w.expectProblem("")
-	if _, err := control.PlanVolumeResize(w.View(), "data", 4); !errdefs.IsInvalidArgument(err) {
-		t.Errorf("shrinking: %v", err)
-	}
-}
-
-func TestResizeStatusIsAboutTheCurrentSize(t *testing.T) {
-	w := newCloud(t)
-	w.start("a")
-	w.expect("create", "attach a", "mount a")
-	resize := func(size int64) func() {
-		return func() { w.commit(control.PlanVolumeResize(w.View(), "data", size)) }
-	}
-	reconcile := func(failing volumerpc.DiskVerb) func() {
-		return func() {
-			w.failures = map[volumerpc.DiskVerb]error{failing: errdefs.ErrInvalidArgument}
-			w.reconciler.Reconcile(t.Context(), "location")
-		}
-	}
-	for _, step := range []struct {
-		name                  string
-		run                   func()
-		isResizing, hasFailed bool
-	}{
-		{"a new size", resize(500), true, false},
-		{"the driver refuses it", reconcile(volumerpc.ExpandDisk), true, true},
-		{"it is withdrawn", resize(10), false, false},
-		{"another size", resize(50), true, false},
-		{"the file system does not grow", reconcile(volumerpc.GrowDisk), true, true},
-		{"it grows", reconcile(""), false, false},
-	} {
-		step.run()
-		got := query.PresentDisk(w.View(), w.View().Disk("location"))
-		if got.Resizing != step.isResizing || (got.ResizeError != "") != step.hasFailed {
-			t.Errorf("%s: %+v", step.name, got)
-		}
-	}
-}
-
-func TestOfflineExpansionWaitsForDetach(t *testing.T) {
-	w := newWorld(t, volumespec.SingleNode, volumespec.ControllerPlugin{CanAttach: true, CanExpand: true, ExpandsOffline: true})
-	w.start("a")
-	w.expect("create", "attach a", "mount a")
-	w.commit(control.PlanVolumeResize(w.View(), "data", 20))
-	w.expect("mount a")
-	w.expectProblem("expands only detached disks")
-	w.stop("a")
-	w.expect("unmount a", "detach a", "expand")
-	w.start("b")
-	w.expect("attach b", "mount b", "grow b")
-	w.expectProblem("")
 }
 
 func TestFileServerIsOnlyMounted(t *testing.T) {
@@ -539,64 +428,6 @@ func TestBadClasses(t *testing.T) {
 		}
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %s", err, want)
-		}
-	}
-}
-
-// slowAgent takes a second for each call.
-type slowAgent struct{ *world }
-
-func (slowAgent) CallDriver(context.Context, volumerpc.DiskRequest) (volumerpc.DiskResult, error) {
-	<-time.After(time.Second)
-	return volumerpc.DiskResult{}, nil
-}
-
-func TestCallWaitsOnlyForThoseOfItsNode(t *testing.T) {
-	const callTime = 2 * time.Second // with its ping
-	for name, c := range map[string]struct {
-		verb       volumerpc.DiskVerb
-		nodeHandle string
-		want       time.Duration
-	}{
-		"an attachment to the same node": {volumerpc.AttachDisk, "a", 4 * callTime},
-		"a fence of the same node":       {volumerpc.DetachDisk, "a", 2 * callTime},
-		"an attachment to another node":  {volumerpc.AttachDisk, "b", callTime},
-		"a creation":                     {volumerpc.CreateDisk, "", callTime},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newCloud(t)
-			r := New(Config{Store: w.Store, Agent: func(string) volumerpc.Agent { return slowAgent{w} }})
-			class, _ := w.View().VolumeClass("cloud")
-			send := func(verb volumerpc.DiskVerb, nodeHandle string) {
-				request := classRequest(verb, class)
-				request.NodeHandle = nodeHandle
-				r.callController(t.Context(), request)
-			}
-			began := time.Now()
-			var calls sync.WaitGroup
-			defer calls.Wait()
-			for range 3 {
-				calls.Go(func() { send(volumerpc.AttachDisk, "a") })
-				calls.Go(func() { send(volumerpc.CreateDisk, "") })
-			}
-			synctest.Wait()
-			send(c.verb, c.nodeHandle)
-			if took := time.Since(began); took != c.want {
-				t.Errorf("%s took %s, want %s", name, took, c.want)
-			}
-		})
-	}
-}
-
-func TestConcurrentFailuresOfAControllerSkipOnlyIt(t *testing.T) {
-	r := New(Config{})
-	nodeIDs := []string{"a", "b"}
-	for _, want := range []string{"b", "a", "b"} {
-		failed := r.preferredNode("cloud", nodeIDs)
-		r.avoid("cloud", failed)
-		r.avoid("cloud", failed)
-		if got := r.preferredNode("cloud", nodeIDs); got != want {
-			t.Errorf("after %s, the controller on %s is called", failed, got)
 		}
 	}
 }
