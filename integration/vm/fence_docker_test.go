@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"path"
-	"strconv"
 	"sync/atomic"
 	"testing"
 
@@ -51,19 +50,9 @@ func TestFenceOnNFS(t *testing.T) {
 	harness.Must(t, lost.machine.CutPower())
 	acknowledged := writes.stop()
 	isOff.Store(true)
-	var stored int64
-	await(t, "the database on "+server.guest.Name, func() error {
-		out, err := exec(t, server.guest, "db", "redis-cli", "incrby", "counter", "0")
-		if err == nil {
-			stored, err = strconv.ParseInt(out, 10, 64)
-		}
-		return err
-	})
-	t.Logf("the database has %d writes, and needs %d", stored, acknowledged)
-	if stored < acknowledged {
-		t.Error("the failover has lost acknowledged writes")
-	}
-	harness.Contains(t, server.shoal(t, "volume inspect db"), `"Fence": "run:power"`)
+	server.awaitShoal(t, "volume inspect db", `"Fence": "run:power"`)
+	server.awaitContainer(t, "db")
+	server.wantWrites(t, "the volume", acknowledged)
 }
 
 // newTwoGuests returns one cluster from the view of each of its two workers. Its three managers are ordinary lab hosts.

@@ -80,6 +80,15 @@ func (c *cluster) makeGuestTheManager(t *testing.T) {
 // wantData checks that the database has at least count writes, and the large file.
 func (c *cluster) wantData(t *testing.T, what string, count int64, sum string) {
 	t.Helper()
+	c.wantWrites(t, what, count)
+	if err := contains(sum)(exec(t, c.guest, "db", "md5sum", "/data/large")); err != nil {
+		t.Errorf("%s: %v", what, err)
+	}
+}
+
+// wantWrites checks that the database on the guest has at least count writes.
+func (c *cluster) wantWrites(t *testing.T, what string, count int64) {
+	t.Helper()
 	var stored int64
 	await(t, "Redis to load "+what, func() error {
 		out, err := exec(t, c.guest, "db", "redis-cli", "incrby", "counter", "0")
@@ -91,9 +100,6 @@ func (c *cluster) wantData(t *testing.T, what string, count int64, sum string) {
 	t.Logf("%s has %d writes, and needs %d", what, stored, count)
 	if stored < count {
 		t.Errorf("%s has lost acknowledged writes", what)
-	}
-	if err := contains(sum)(exec(t, c.guest, "db", "md5sum", "/data/large")); err != nil {
-		t.Errorf("%s: %v", what, err)
 	}
 }
 
