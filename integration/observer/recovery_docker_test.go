@@ -30,7 +30,7 @@ func restoreDroppedTable(t *testing.T, r *replicated) {
 	moment := r.dropLedger(t)
 	stanzas := r.bucket.stanzas(t)
 	install := slices.Concat([]string{"app", "install", "copy", r.bundle, "--set", "replicas=1,archive.write=false,restore.from=db"}, r.archive)
-	out, code := harness.ExitCode(t, r.Host(1), append(install, "--set", "restore.time=2020-01-01")...)
+	out, code := harness.ExitCode(t, r.Host(1), append(install, "--set", "restore.time=2020-01-01T00:00")...)
 	if code == 0 {
 		t.Error("a time outside the archive was accepted")
 	}
@@ -162,6 +162,23 @@ func restoreOnNewHost(t *testing.T, b *bucket, rows []string) {
 	r.awaitBaseBackup(t, len(origin)+1)
 	if now := b.stanzas(t); len(now) != len(origin)+1 {
 		t.Errorf("the archive had %v and has %v, but the restored database needs a stanza of its own", origin, now)
+	}
+	restoreDroppedDatabase(t, r)
+}
+
+// restoreDroppedDatabase needs an idle server, on which the drop has the first commit after the time.
+func restoreDroppedDatabase(t *testing.T, r *replicated) {
+	t.Helper()
+	r.query(t, "CREATE DATABASE gone", `\connect gone`, "CREATE TABLE answer AS SELECT 42")
+	moment := r.query(t, "SELECT pg_sleep(1)::text || clock_timestamp()", "DROP DATABASE gone")
+	harness.WaitFor(t, "the drop to be archived", func() (string, bool) {
+		r.closeWALFile(t)
+		out, err := r.Host(1).Shoal(t.Context(), "exec", backupService, "postgres-ha", "times")
+		return out, err == nil && strings.TrimSpace(out[strings.LastIndex(out, " "):]) > strings.Replace(moment, " ", "T", 1)
+	})
+	r.shoal(t, "exec", backupService, "postgres-ha", "restore", "--time", moment, "gone")
+	if answer := r.query(t, `\connect gone`, "TABLE answer"); answer != "42" {
+		t.Errorf("the restored table has %q", answer)
 	}
 }
 

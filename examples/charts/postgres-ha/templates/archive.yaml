@@ -22,6 +22,7 @@ services:
   {{ $name }}-check-settings:
     {{- include "postgres-ha.container" . | nindent 4 }}
     command: [postgres-ha, check-settings{{ if .Release.IsInstall }}, --install{{ end }}]
+    environment: {PGBACKREST_IO_TIMEOUT: "5"}
     secrets:
       {{- include "postgres-ha.archiveSecrets" . | indent 6 }}
     {{- if .Values.archive.volume }}

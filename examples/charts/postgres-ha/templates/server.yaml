@@ -36,6 +36,19 @@ services:
         constraints: {{ toJson (.Values.constraints | default list) }}
         x-affinity: [{apart: self}]
 
+  {{- if eq (int .Values.replicas) 1 }}
+  # A wrong parameter would otherwise stop the only server.
+  {{ $name }}-check-parameters:
+    image: {{ .Values.image | quote }}
+    command: [postgres-ha, check-parameters]
+    environment:
+      PARAMETERS: {{ toJson (.Values.parameters | default dict) | quote }}
+    x-hook: pre-upgrade
+    deploy:
+      placement:
+        constraints: {{ toJson (.Values.constraints | default list) }}
+  {{- end }}
+
 networks:
   {{ $name }}-cluster: {}
 

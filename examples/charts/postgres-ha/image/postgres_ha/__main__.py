@@ -16,6 +16,7 @@ COMMANDS: dict[str, Callable[..., None]] = {
     "times": archive.show,
     "serve": server.serve,
     "check": patroni.check_version,
+    "check-parameters": patroni.check_parameters,
     "set-up": accounts.set_up,
     "idle": backup.idle,
     "dump": backup.dump,
@@ -43,7 +44,9 @@ def main() -> None:
     arguments = vars(parser.parse_args())
     try:
         arguments.pop("function")(**arguments)
-    except (Failure, OSError, psycopg2.Error, subprocess.CalledProcessError) as error:
+    except subprocess.CalledProcessError as error:
+        sys.exit(f"postgres-ha: {error.cmd[0]} has failed")
+    except (Failure, OSError, psycopg2.Error) as error:
         sys.exit(f"postgres-ha: {error}")
     except KeyboardInterrupt:
         sys.exit(130)

@@ -21,6 +21,7 @@ SYSTEM_ROLES = {"postgres": "superuser-password", "replicator": "replication-pas
 # This role cannot log in. Its password is the one that the chart last gave to the application's role.
 RECORD = "postgres_ha_last_password"
 ITERATIONS = 4096
+NO_LOGGING = "-c log_statement=none -c log_min_duration_statement=-1 -c log_min_duration_sample=-1 -c log_min_error_statement=panic"
 
 
 def verifier(role: str, password: str) -> str:
@@ -40,7 +41,7 @@ def publish() -> None:
 def apply() -> None:
     """Sets the published passwords. One that the application has given itself stays until the chart's changes."""
     published: dict[str, str] = json.loads(etcd.get(KEY) or "{}")
-    with cursor(options="-c synchronous_commit=local") as database:
+    with cursor(options=f"-c synchronous_commit=local {NO_LOGGING}") as database:
         database.execute("SELECT rolname, rolpassword FROM pg_authid")
         stored = {role: password for role, password in database}
 

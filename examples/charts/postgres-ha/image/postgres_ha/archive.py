@@ -15,6 +15,7 @@ from . import pgbackrest, settings
 from .common import Failure, format_time, parse_time
 
 LATEST = "latest"
+CHOOSE_STANZA = "give one of these to --from, or to restore.from in an install"
 # A WAL file ends with a commit at most this long before it is stored, unless the archive is behind.
 UPLOAD_SECONDS = 5
 # The primary archives a commit that is later than any change within this time.
@@ -118,13 +119,14 @@ def read(source: str = "") -> list[Stanza]:
     stanzas = []
     for listed in json.loads(pgbackrest.run(*options, "info", "--output=json")):
         if listed["status"]["code"] not in READABLE:
-            reason = listed["repo"][0]["status"]["message"].strip()
-            raise Failure(f"cannot read the archive {directory}; check the values under archive, and their secrets:\n{reason}")
+            reason = re.sub(r"[^\n -~]", "?", listed["repo"][0]["status"]["message"].strip())  # it may quote what a wrong key decrypts
+            advice = "check its place, its credentials, and that archive.passwordSecretName has the password that it was written with"
+            raise Failure(f"cannot read the archive {directory}; {advice}:\n{reason}")
         if listed["backup"]:
             stanza = Stanza(directory, listed["name"], listed["backup"], {})
             stanza.wal = read_wal(stanza)
             stanzas.append(stanza)
-    return stanzas
+    return sorted(stanzas, key=lambda stanza: stanza.backups[0]["timestamp"]["start"])
 
 
 def describe(stanzas: list[Stanza]) -> str:
@@ -143,7 +145,7 @@ def describe(stanzas: list[Stanza]) -> str:
 
 def choose_latest(stanzas: list[Stanza]) -> Range:
     if len({stanza.release_id() for stanza in stanzas}) > 1:
-        raise Failure(f"several installations have used this name; restore from one of these:\n{describe(stanzas)}")
+        raise Failure(f"several installations have used this name; {CHOOSE_STANZA}:\n{describe(stanzas)}")
     newest = max(stanzas, key=lambda stanza: max(stanza.wal.values(), default=0))
     if newest.has_gap():
         raise Failure(f"the archive lacks WAL since its last base backup; restore a time in these ranges:\n{describe(stanzas)}")
@@ -153,7 +155,7 @@ def choose_latest(stanzas: list[Stanza]) -> Range:
 def choose_time(stanzas: list[Stanza], target: float) -> Range | None:
     matches = [each for stanza in stanzas for each in stanza.ranges() if each.start <= target <= each.end]
     if len({each.stanza.name for each in matches}) > 1:
-        raise Failure(f"several databases had this name at {format_time(target)}; restore from one of these:\n{describe(stanzas)}")
+        raise Failure(f"several databases had this name at {format_time(target)}; {CHOOSE_STANZA}:\n{describe(stanzas)}")
     return matches[-1] if matches else None
 
 

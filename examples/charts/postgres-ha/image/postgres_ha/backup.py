@@ -155,7 +155,8 @@ def loaded(data: pathlib.Path, files: dict[str, pathlib.Path]) -> Iterator[tuple
         create_roles(host, (DUMP / ROLES).read_text())
         for name, file in files.items():
             create = [] if name == "postgres" else ["--create"]
-            run("pg_restore", "--exit-on-error", "--no-tablespaces", *create, "--dbname", dsn(host), file)
+            run("pg_restore", "--exit-on-error", "--no-tablespaces", "--no-subscriptions", *create,
+                "--dbname", dsn(host), file)
         yield host, f"the dump of {format_time((DUMP / ROLES).stat().st_mtime)}"
 
 

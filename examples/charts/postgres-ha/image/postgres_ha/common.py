@@ -49,6 +49,8 @@ def require_space(place: str, free: int, size: int) -> None:
 def parse_time(text: str) -> float:
     """A time without a zone is in UTC."""
     try:
+        if ":" not in text:  # the shell may have split it after the date
+            raise ValueError
         moment = datetime.datetime.fromisoformat(text.strip().removesuffix("UTC").strip())
     except ValueError:
         raise Failure(f'"{text}" is not a time: write one such as 2027-01-31T14:05:00Z or "2027-01-31 15:05:00+01", or latest') from None

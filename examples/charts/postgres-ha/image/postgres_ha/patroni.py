@@ -76,10 +76,10 @@ def parameters() -> dict[str, object]:
 
 
 def check_parameters() -> None:
-    """Patroni would drop an invalid setting, and continue."""
+    """Refuse an invalid setting, which Patroni would drop"""
     with tempfile.TemporaryDirectory() as directory:
         pathlib.Path(directory, "postgresql.conf").touch()
-        options = [f"--{name}={value}" for name, value in parameters().items()]
+        options = [f"--{name}={value}" for name, value in json.loads(os.environ["PARAMETERS"]).items()]
         result = subprocess.run(["postgres", "-C", "port", "-D", directory, *options], capture_output=True, text=True, check=False)
     if result.returncode != 0:
         raise Failure(f"correct the chart's value parameters: {result.stderr.strip()}")

@@ -82,7 +82,7 @@ def configure() -> None:
 
 
 def run(*arguments: str) -> str:
-    result = subprocess.run([*UNTIL_PARENT_ENDS, "pgbackrest", *arguments], capture_output=True, text=True, check=False)
+    result = subprocess.run([*UNTIL_PARENT_ENDS, "pgbackrest", *arguments], capture_output=True, text=True, errors="replace", check=False)
     if result.returncode != 0:
         raise Failure(f"pgbackrest: {(result.stderr or result.stdout).strip()}")
     return result.stdout

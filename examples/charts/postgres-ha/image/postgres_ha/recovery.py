@@ -5,6 +5,7 @@ import json
 import logging
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import signal
@@ -12,7 +13,7 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
-from typing import TypedDict
+from typing import NamedTuple, TypedDict
 
 import psycopg2
 
@@ -74,27 +75,86 @@ def private_server(data: pathlib.Path, **parameters: str) -> Iterator[str]:
             process.wait()
 
 
-@contextlib.contextmanager
-def recovered(data: pathlib.Path, chosen: archive.Range, when: str) -> Iterator[tuple[str, str]]:
-    """Yields the socket's directory, and a description of the state that was reached."""
+class Replayed(NamedTuple):
+    last_commit: float | None
+    is_dropping_database: bool
+
+
+def stanza_options(data: pathlib.Path, chosen: archive.Range) -> list[str]:
+    return [*chosen.stanza.options(), f"--pg1-path={data}"]
+
+
+def fetch_backup(data: pathlib.Path, chosen: archive.Range) -> None:
     shutil.rmtree(data, ignore_errors=True)
     require_space(f"the volume at {data.parent}", shutil.disk_usage(data.parent).free, chosen.backup["info"]["size"])
     logging.info("fetching the base backup of %s, and the WAL after it", format_time(chosen.start))
-    options = [*chosen.stanza.options(), f"--pg1-path={data}"]
     data.mkdir(mode=0o700)
-    pgbackrest.run(*options, "restore", f"--set={chosen.backup['label']}", "--type=none", f"--tablespace-map-all={data}/tablespaces")
+    options = [f"--set={chosen.backup['label']}", "--type=none", f"--tablespace-map-all={data}/tablespaces"]
+    pgbackrest.run(*stanza_options(data, chosen), "restore", *options)
     (data / "recovery.signal").touch()
-    # PostgreSQL takes any exit status up to 125 for the end of the archive, but only 1 means that.
-    fetch = shlex.join(["pgbackrest", *options, "archive-get"]).replace("%", "%%") + " %f %p || exit $(($? == 1 ? 1 : 255))"
-    if when != archive.LATEST:
-        # PostgreSQL refuses a target that precedes the empty ones in Patroni's file, as an option would. Patroni rewrites the file.
-        with open(data / "postgresql.conf", "a") as file:
-            file.write(f"recovery_target_time = '{format_time(parse_time(when), 'microseconds').replace('Z', '+00')}'\n")
-    with private_server(data, restore_command=fetch, recovery_target_action="promote", recovery_target_timeline="latest") as host:
-        with cursor(host) as database:
-            last = select_value(database, "SELECT extract(epoch FROM pg_last_xact_replay_timestamp())::float8")
-        reached = last if isinstance(last, float) else chosen.start
-        yield host, f"{chosen.stanza} as of its commit at {format_time(reached, 'milliseconds')}"
+
+
+def replay(data: pathlib.Path, chosen: archive.Range, target: str = "recovery_target_time = ''") -> Replayed:
+    # PostgreSQL refuses a target that precedes the empty ones in Patroni's file, as an option would. Patroni rewrites the file.
+    with open(data / "postgresql.conf", "a") as file:
+        file.write(target + "\n")
+    fetch = shlex.join(["pgbackrest", *stanza_options(data, chosen), "archive-get"]).replace("%", "%%")
+    parameters = {
+        # PostgreSQL takes any exit status up to 125 for the end of the archive, but only 1 means that.
+        "restore_command": fetch + " %f %p || exit $(($? == 1 ? 1 : 255))",
+        "recovery_target_action": "promote",
+        "recovery_target_timeline": "latest",
+        "wal_keep_size": "64MB",  # for position_of
+    }
+    with private_server(data, **parameters) as host, cursor(host) as database:
+        database.execute(
+            "SELECT extract(epoch FROM pg_last_xact_replay_timestamp())::float8, EXISTS (SELECT FROM pg_database WHERE datconnlimit = -2)"
+        )
+        return Replayed(*database.fetchall()[0])
+
+
+def position_of(data: pathlib.Path, commit: float) -> str:
+    """Finds a commit in the WAL that was replayed last."""
+    moment = format_time(commit, "microseconds").replace("T", " ").removesuffix("Z")
+    for file in sorted((data / "pg_wal").glob("?" * 24), reverse=True):
+        dump = subprocess.run(["pg_waldump", "--rmgr", "Transaction", file], capture_output=True, env={**os.environ, "TZ": "UTC"})
+        if match := re.search(rf"lsn: (\S+), .* {moment} UTC", dump.stdout.decode(errors="replace")):
+            return match[1]
+    raise Failure(f"a DROP DATABASE follows that time too closely: restore a time before {format_time(commit, 'milliseconds')}")
+
+
+def replay_until(data: pathlib.Path, chosen: archive.Range, moment: float) -> float | None:
+    """Returns the time of the last commit."""
+    try:
+        replayed = replay(data, chosen, f"recovery_target_time = '{format_time(moment, 'microseconds').replace('Z', '+00')}'")
+    except Failure as error:
+        # PostgreSQL also fails if no commit follows the time, as at the end of a database that has stopped.
+        if time.time() - max(chosen.stanza.wal.values()) < archive.ARCHIVE_SECONDS:
+            raise Failure(f"{error}\nThe archive may still be catching up: try again in two minutes") from None
+        replayed = replay(data, chosen)
+        if (replayed.last_commit or 0) > moment:
+            raise
+    if not replayed.is_dropping_database:
+        return replayed.last_commit
+    # Recovery stops just before the next commit, and a DROP DATABASE deletes the files before its own.
+    logging.info("a DROP DATABASE follows that time: starting again, to stop before it")
+    target = "recovery_target = 'immediate'"
+    if replayed.last_commit:
+        target = f"recovery_target_lsn = '{position_of(data, replayed.last_commit)}'"
+    fetch_backup(data, chosen)
+    return replay(data, chosen, target).last_commit
+
+
+@contextlib.contextmanager
+def recovered(data: pathlib.Path, chosen: archive.Range, when: str) -> Iterator[tuple[str, str]]:
+    """Yields the socket's directory, and a description of the state that was reached."""
+    fetch_backup(data, chosen)
+    if when == archive.LATEST:
+        last_commit = replay(data, chosen).last_commit
+    else:
+        last_commit = replay_until(data, chosen, parse_time(when))
+    with private_server(data) as host:
+        yield host, f"{chosen.stanza} as of its commit at {format_time(last_commit or chosen.start, 'milliseconds')}"
 
 
 def create_database() -> bool:

@@ -32,6 +32,16 @@ def select(available: list[str], wanted: list[str]) -> list[str]:
     return [name for name in available if name in wanted or not wanted]
 
 
+def check_subscriptions(names: list[str]) -> None:
+    """Nobody could drop one in a closed database, and its publisher would keep WAL for it."""
+    with cursor() as database:
+        database.execute(
+            "SELECT subname, datname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = ANY(%s)", [names],
+        )
+        for subscription, name in database.fetchall():
+            raise Failure(f"database {name} has the subscription {subscription}: drop it first, and create it again after the restore")
+
+
 def check_space(host: str, names: list[str]) -> None:
     """A full volume would stop the live database."""
     with cursor(host) as database:
@@ -50,7 +60,7 @@ def load(host: str, name: str, temporary: str) -> Loaded:
         assert isinstance(limit, int)
         statements = "ALTER DATABASE {0} RENAME TO {1}; ALTER DATABASE {1} CONNECTION LIMIT 0"
         database.execute(sql.SQL(statements).format(sql.Identifier(name), sql.Identifier(temporary)))
-    dump = ["pg_dump", "--create", "--no-tablespaces", "--dbname", dsn(host, temporary)]
+    dump = ["pg_dump", "--create", "--no-tablespaces", "--no-subscriptions", "--dbname", dsn(host, temporary)]
     with subprocess.Popen(dump, stdout=subprocess.PIPE) as source:
         exit_status = subprocess.call(backup.PSQL, stdin=source.stdout)
     if exit_status != 0 or source.returncode != 0:
@@ -89,12 +99,16 @@ def switch_over(databases: list[Loaded]) -> list[str]:
 def restore_in_place(host: str) -> None:
     """Patroni is connected to the database postgres, so it cannot be renamed."""
     file = backup.WORK / "postgres.dump"
-    run("pg_dump", "--format", "custom", "--no-tablespaces", "--file", file, "--dbname", dsn(host))
-    run("pg_restore", "--clean", "--if-exists", "--single-transaction", "--no-tablespaces", "--dbname", dsn(None), file)
+    run("pg_dump", "--format", "custom", "--no-subscriptions", "--file", file, "--dbname", dsn(host))
+    try:
+        run("pg_restore", "--clean", "--if-exists", "--single-transaction", "--no-tablespaces", "--dbname", dsn(None), file)
+    except subprocess.CalledProcessError:
+        raise Failure("the database postgres is unchanged. If you need it, correct that error, and restore it alone by its name") from None
 
 
 def replace(host: str, state: str, wanted: list[str]) -> None:
     names = select(backup.databases(host), wanted)
+    check_subscriptions(names)
     check_space(host, names)
     backup.create_roles(None, run("pg_dumpall", "--roles-only", "--dbname", dsn(host), stdout=subprocess.PIPE))
     databases = []
@@ -108,7 +122,7 @@ def replace(host: str, state: str, wanted: list[str]) -> None:
         for each in databases:
             logging.info("restored database %s from %s", each.name, state)
         for former in formers:
-            logging.info('a replaced database is closed, and takes space until you run: DROP DATABASE "%s"', former)
+            logging.info('a replaced database is closed, and takes space until you run: DROP DATABASE "%s"', former.replace('"', '""'))
     if "postgres" in names:
         restore_in_place(host)
         logging.info("restored database postgres")
@@ -138,7 +152,7 @@ def restore(databases: list[str], when: str | None, source: str) -> None:
             with earlier as (host, state):
                 replace(host, state, databases)
         except BaseException:
-            logging.error('the restore has failed. Only databases that are reported as "restored" have changed; run it again to start over')
+            logging.error('the restore has failed. Only databases that are reported as "restored" have changed')
             raise
         finally:
             with contextlib.suppress(Exception):  # the next dump or restore tries again
