@@ -29,7 +29,7 @@ class Span(TypedDict):
     stop: int
 
 
-class Segments(TypedDict):
+class Positions(TypedDict):
     start: str
     stop: str
 
@@ -38,7 +38,8 @@ class Backup(TypedDict):
     label: str
     type: str
     timestamp: Span
-    archive: Segments
+    archive: Positions
+    lsn: Positions
     info: dict[str, int]
 
 
@@ -117,7 +118,7 @@ def read(source: str = "") -> list[Stanza]:
     if name:
         options.append(f"--stanza={name}")
     stanzas = []
-    for listed in json.loads(pgbackrest.run(*options, "info", "--output=json")):
+    for listed in json.loads(pgbackrest.run(*options, "info", "--output=json"), strict=False):
         if listed["status"]["code"] not in READABLE:
             reason = re.sub(r"[^\n -~]", "?", listed["repo"][0]["status"]["message"].strip())  # it may quote what a wrong key decrypts
             advice = "check its place, its credentials, and that archive.passwordSecretName has the password that it was written with"

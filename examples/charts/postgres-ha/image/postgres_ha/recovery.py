@@ -123,6 +123,10 @@ def position_of(data: pathlib.Path, commit: float) -> str:
     raise Failure(f"a DROP DATABASE follows that time too closely: restore a time before {format_time(commit, 'milliseconds')}")
 
 
+def parse_position(lsn: str) -> list[int]:
+    return [int(half, 16) for half in lsn.split("/")]
+
+
 def replay_until(data: pathlib.Path, chosen: archive.Range, moment: float) -> float | None:
     """Returns the time of the last commit."""
     try:
@@ -140,7 +144,10 @@ def replay_until(data: pathlib.Path, chosen: archive.Range, moment: float) -> fl
     logging.info("a DROP DATABASE follows that time: starting again, to stop before it")
     target = "recovery_target = 'immediate'"
     if replayed.last_commit:
-        target = f"recovery_target_lsn = '{position_of(data, replayed.last_commit)}'"
+        position = position_of(data, replayed.last_commit)
+        is_after_backup = parse_position(position) >= parse_position(chosen.backup["lsn"]["stop"])
+        if is_after_backup:
+            target = f"recovery_target_lsn = '{position}'"
     fetch_backup(data, chosen)
     return replay(data, chosen, target).last_commit
 
