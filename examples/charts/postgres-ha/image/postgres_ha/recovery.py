@@ -149,7 +149,8 @@ def replay_until(data: pathlib.Path, chosen: archive.Range, moment: float) -> fl
         if is_after_backup:
             target = f"recovery_target_lsn = '{position}'"
     fetch_backup(data, chosen)
-    return replay(data, chosen, target).last_commit
+    replay(data, chosen, target)  # PostgreSQL does not note the time of the commit at which it stops
+    return replayed.last_commit
 
 
 @contextlib.contextmanager
