@@ -29,7 +29,10 @@ class Failure(Exception):
 
 
 def secret(name: str) -> str:
-    return pathlib.Path("/run/secrets", name).read_text()
+    try:
+        return pathlib.Path("/run/secrets", name).read_text()
+    except UnicodeDecodeError:
+        raise Failure(f"the secret for {name} is not UTF-8 text: save its file in that encoding, and set it again") from None
 
 
 def write_private(path: pathlib.Path, content: str) -> None:

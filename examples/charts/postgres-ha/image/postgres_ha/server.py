@@ -149,7 +149,7 @@ class Server:
 
     def check_last_copy(self) -> None:
         """The other members cannot rejoin an etcd that has lost its majority, so the next task creates a new one."""
-        if etcd.is_member() and is_last_copy(survey()) and etcd.awaits_former_members():
+        if etcd.is_member() and etcd.awaits_former_members() and is_last_copy(survey()):
             self.stop()
             etcd.erase()
             raise SystemExit("postgres-ha: restarting, because this server has the last copy of the data")
