@@ -74,7 +74,12 @@ func (r *replicated) awaitBaseBackup(t testing.TB, stanzas int) {
 	t.Helper()
 	harness.WaitFor(t, "a base backup", func() (string, bool) {
 		out, err := r.Host(1).Shoal(t.Context(), "exec", backupService, "postgres-ha", "times")
-		return out, err == nil && strings.Count(out, ": from ") >= stanzas
+		names := map[string]bool{} // a stanza can have several ranges
+		for line := range strings.Lines(out) {
+			name, _, _ := strings.Cut(line, ": from ")
+			names[strings.TrimSpace(name)] = true
+		}
+		return out, err == nil && len(names) >= stanzas
 	})
 }
 
@@ -138,7 +143,7 @@ func (r *replicated) handOver(t testing.TB, primary *lab.Host) {
 
 // BenchmarkArchiving compares pgbench on two releases of one cluster, of which one archives.
 func BenchmarkArchiving(b *testing.B) {
-	r := prepareReplicated(b, hostCount, newBucket(b))
+	r := prepareReplicated(b, newBucket(b))
 	r.install(b, "db")
 	r.shoal(b, "app", "install", "plain", r.bundle)
 	r.awaitBaseBackup(b, 1)

@@ -152,12 +152,15 @@ func loseAllHosts(t *testing.T, r *replicated) (rows []string) {
 }
 
 // restoreOnNewHost installs a single server under the lost release's name, with only the archive and its secrets.
-func restoreOnNewHost(t *testing.T, b *bucket, rows []string) {
+func restoreOnNewHost(t *testing.T, b *bucket, bundle string, rows []string) {
 	origin := b.stanzas(t)
-	r := prepareReplicated(t, 1, b)
+	r := prepareHosts(t, 1, b, bundle)
 	r.install(t, "db", "--set", "replicas=1,restore.time=latest")
-	if count := r.query(t, "SELECT count(*) FROM ledger WHERE id = ANY ('{"+strings.Join(rows, ",")+"}')"); count != fmt.Sprint(len(rows)) {
-		t.Errorf("%s of %d rows were restored", count, len(rows))
+	restored := r.query(t, "TABLE ledger")
+	missing := slices.DeleteFunc(slices.Clone(rows), func(id string) bool { return strings.Contains(restored, id) })
+	t.Logf("%d of %d rows were restored", len(rows)-len(missing), len(rows))
+	if len(missing) > 0 {
+		t.Errorf("row %s is missing", missing[0])
 	}
 	r.awaitBaseBackup(t, len(origin)+1)
 	if now := b.stanzas(t); len(now) != len(origin)+1 {
@@ -210,7 +213,7 @@ func loseAllVolumes(t *testing.T, r *replicated) {
 func TestSingleDatabaseGrows(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
-	r := prepareReplicated(t, hostCount, newBucket(t))
+	r := prepareReplicated(t, newBucket(t))
 	share := filepath.Join(r.Dir(), "share")
 	harness.Must(t, os.Mkdir(share, 0o755))
 	r.shoal(t, "volume", "class", "create", "--driver", "shared", "--path", share, "nas")

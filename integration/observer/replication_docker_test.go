@@ -4,6 +4,8 @@ package observer
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -98,16 +100,18 @@ func checkParameter(t testing.TB, r *replicated, _ *lab.Host) {
 func TestReplicatedDatabaseLosesNoCommit(t *testing.T) {
 	t.Parallel()
 	b := newBucket(t)
+	bundle := filepath.Join(t.TempDir(), "postgres-ha.bundle")
 	var rows []string
 	t.Run("ThreeHosts", func(t *testing.T) {
 		r := newReplicated(t, b)
 		exercise(t, r)
 		if !t.Failed() {
+			harness.Must(t, os.Rename(r.bundle, bundle))
 			rows = loseAllHosts(t, r)
 		}
 	})
 	if len(rows) > 0 {
-		t.Run("NewHost", func(t *testing.T) { restoreOnNewHost(t, b, rows) })
+		t.Run("NewHost", func(t *testing.T) { restoreOnNewHost(t, b, bundle, rows) })
 	}
 }
 
