@@ -1,6 +1,7 @@
 package release
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"time"
@@ -68,6 +69,7 @@ func Details(v *state.View, r *state.Release, number uint64, now time.Time) (app
 // Lookup returns the secrets and configs of the revision that the stack was last given.
 // Names that it lacks come from the newest revision that has them, because a failed or
 // replaced revision may have initialized a volume with its password.
+// A secret that was set by hand has that value, so that an upgrade does not undo a rotation.
 func Lookup(v *state.View, r *state.Release) appspec.Lookup {
 	found := appspec.Lookup{Secrets: map[string][]byte{}, Configs: map[string][]byte{}}
 	include := func(number uint64) {
@@ -89,8 +91,30 @@ func Lookup(v *state.View, r *state.Release) appspec.Lookup {
 		include(revision.Number)
 	}
 	include(r.Applied)
+	for s := range v.SecretsOfStack(r.Name) {
+		_, isOwn := found.Secrets[s.Spec.Name]
+		isNewest := v.SecretByName(s.Spec.Name).ID == s.ID
+		if isOwn && isNewest && !isRendered(v, r, s) {
+			found.Secrets[s.Spec.Name] = s.Spec.Data
+		}
+	}
 	found.Sensitive, found.Names = sensitive(v, r), readableNames(v, r)
 	return found
+}
+
+// isRendered reports whether the applied revision, or a later one that has failed, has given a secret its value.
+func isRendered(v *state.View, r *state.Release, secret *state.Secret) bool {
+	for _, revision := range r.History {
+		if revision.Number < r.Applied {
+			continue
+		}
+		for _, s := range query.Deref(v.ReleaseContent(r.Name, revision.Number)).Content.Spec.Secrets {
+			if s.Name == secret.Spec.Name && bytes.Equal(s.Data, secret.Spec.Data) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Drift returns the plan that would make the stack match its revision again.
