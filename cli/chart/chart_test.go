@@ -239,3 +239,29 @@ func TestReplicatedPostgres(t *testing.T) {
 		fails(t, err, field)
 	}
 }
+
+func TestReplicatedPostgresReusesValuesOfItsFirstVersion(t *testing.T) {
+	c := load(t, "../../examples/charts/postgres-ha")
+	const computed = `{image: "postgres-ha:1.0.0", replicas: 3, database: app, username: app, password: "", parameters: {},
+  storage: {size: 2G}, resources: {}, constraints: [], proxy: {port: 0, constraints: []},
+  backup: {repository: "", schedule: "0 3 * * *", keep: 7, storage: {}}}`
+	for value, settings := range map[string]string{
+		"slots={a}": `"write":true`,
+		"archive.volume=v,archive.passwordSecretName=p,archive.write=false": `"write":false`,
+		"archive.hour=0,passwords.api=given":                                `"hour":0`,
+	} {
+		options := chart.RenderOptions{Release: "r", Values: chart.ValueFlags{Set: []string{value}}}
+		installed, err := chart.Render(t.Context(), c, options)
+		must(t, err)
+		options.Upgrade = true
+		options.Lookup = stored(&installed.Content)
+		options.Reuse = chart.ReuseValues
+		options.Previous = &appspec.Content{Computed: computed}
+		upgraded, err := chart.Render(t.Context(), c, options)
+		must(t, err)
+		equal(t, value, upgraded.Content.Spec, installed.Content.Spec)
+		if got := string(options.Lookup.Configs["r_postgres-ha-settings"]); !strings.Contains(got, settings) {
+			t.Errorf("%s: the settings are %s", value, got)
+		}
+	}
+}

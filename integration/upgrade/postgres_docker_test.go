@@ -42,7 +42,7 @@ func TestUpgradeKeepsReplicatedDatabase(t *testing.T) {
 	}
 	u.cli(u.current, manager, "cluster finalize")
 	u.cli(u.current, manager, "volume snapshot create db_postgres-ha-backup released")
-	u.cli(u.current, manager, "app upgrade --reset-then-reuse-values --set parameters.max_connections=101 db "+u.bundleDatabase(u.current, "../.."))
+	u.cli(u.current, manager, "app upgrade --reuse-values --set parameters.max_connections=101 db "+u.bundleDatabase(u.current, "../.."))
 	insert("upgraded")
 	query("SHOW max_connections", "101")
 	query("SELECT string_agg(name, ' ' ORDER BY name) FROM steps", "h1 h2 h3 upgraded")

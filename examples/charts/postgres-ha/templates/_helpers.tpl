@@ -1,3 +1,20 @@
+{{/* Adds what chart 1.0.0 lacks, because --reuse-values replaces values.yaml with the defaults of the installed chart. */}}
+{{- define "postgres-ha.completeValues" -}}
+{{- if and (not .Values.restore) (eq .Values.image "postgres-ha:1.0.0") }}
+{{- $_ := set .Values "image" (print "postgres-ha:" .Chart.Version) }}
+{{- end }}
+{{- range $key, $defaults := include "postgres-ha.addedValues" . | fromYaml }}
+{{- $_ := set $.Values $key (mergeOverwrite $defaults (get $.Values $key | default dict)) }}
+{{- end }}
+{{- end }}
+
+{{- define "postgres-ha.addedValues" -}}
+passwords: {superuser: "", replication: "", api: ""}
+restore: {time: "", from: ""}
+archive: {url: "", volume: "", passwordSecretName: "", credentialsSecretName: "", region: us-east-1, ca: "", name: "",
+  hour: 3, keepDays: 7, write: true, options: {}}
+{{- end }}
+
 {{/* The given password, or the one that the release already has under a key, or else a new one. Takes (list $ KEY GIVEN). */}}
 {{- define "postgres-ha.password" -}}
 {{- $existing := lookup "v1" "Secret" (first .).Release.Namespace (index . 1) -}}

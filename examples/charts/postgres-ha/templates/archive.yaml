@@ -1,3 +1,4 @@
+{{- include "postgres-ha.completeValues" . -}}
 {{- $name := .Chart.Name -}}
 {{- if or .Values.archive.url .Values.archive.volume }}
 {{- $deployed := include "postgres-ha.deployed" . | fromJson }}

@@ -1,3 +1,4 @@
+{{- include "postgres-ha.completeValues" . -}}
 {{- $name := .Chart.Name -}}
 services:
   # Each backup or snapshot of its volume first runs the hook, which writes a new dump. Restores run here too.

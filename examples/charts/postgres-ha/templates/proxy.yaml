@@ -1,3 +1,4 @@
+{{- include "postgres-ha.completeValues" . -}}
 {{- $name := .Chart.Name -}}
 services:
   # A client uses the proxy on its own node, which closes the connections to a lost primary.

@@ -1,3 +1,4 @@
+{{- include "postgres-ha.completeValues" . -}}
 {{- $name := .Chart.Name -}}
 services:
   {{ $name }}-server:

@@ -1,6 +1,4 @@
-{{- if not (hasKey .Values "slots") }}
-{{- fail "--reuse-values would keep the image and the defaults of chart 1.0.0: upgrade once with --reset-then-reuse-values" }}
-{{- end }}
+{{- include "postgres-ha.completeValues" . -}}
 {{- $name := .Chart.Name -}}
 {{- $deployed := include "postgres-ha.deployed" . | fromJson -}}
 {{- $single := eq (int .Values.replicas) 1 -}}
