@@ -222,8 +222,10 @@ func TestSingleDatabaseGrows(t *testing.T) {
 	r.install(t, "db", "--set", fmt.Sprint("replicas=1,proxy.port=", databasePort))
 	r.startWriters(t)
 	r.awaitBaseBackup(t, 1)
+	harness.OnHost(t, r.Host(1), "echo rotated | %s -H unix://%s secret set db_postgres-ha-superuser-password -", harness.ShoalBin(t), r.Host(1).ShoalSocket())
 
 	r.shoal(t, "app", "upgrade", "db", r.bundle, "--reuse-values", "--set", "replicas=3")
+	harness.Contains(t, r.shoal(t, "exec", backupService, "cat", "/run/secrets/superuser-password"), "rotated")
 	r.handOver(t, r.awaitPrimary(t))
 	r.shoal(t, "exec", backupService, "postgres-ha", "restore", "--time", r.dropLedger(t))
 	r.check(t, r.Hosts()...)

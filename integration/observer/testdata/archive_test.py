@@ -4,6 +4,8 @@ import json
 import unittest
 from unittest import mock
 
+import psycopg2
+
 from postgres_ha import archive, archiver, patroni, pgbackrest
 from postgres_ha.common import Failure, parse_time
 
@@ -66,16 +68,54 @@ class Times(unittest.TestCase):
 class Schedule(unittest.TestCase):
     def test_due_backup(self):
         three = 100 * DAY + 3 * 3600
-        one = [stanza([backup(1, three + 5)], {1: three + 6})]
-        for stanzas, now, kind in [
-            ([], three, "full"),
-            (one, three + DAY - 1, None),
-            (one, three + DAY, "diff"),
-            (one, three + 6 * DAY, "diff"),
-            (one, three + 7 * DAY, "full"),
-            ([stanza([backup(1, three + 5)], {1: three + 6, 3: three + 9})], three + 60, "diff"),
+        for now, wal, kind in [
+            (DAY - 1, {1: 6, 2: DAY - 900}, None),
+            (DAY - 1, {1: 6, 2: DAY - 1800}, "diff"),
+            (DAY, {1: 6, 2: DAY}, "diff"),
+            (6 * DAY, {1: 6, 2: 6 * DAY}, "diff"),
+            (7 * DAY, {1: 6, 2: 7 * DAY}, "full"),
+            (60, {1: 6, 3: 9}, "diff"),
         ]:
-            self.assertEqual(archiver.due_backup(stanzas, now), kind, now - three)
+            stanzas = [stanza([backup(1, three + 5)], {number: three + at for number, at in wal.items()})]
+            self.assertEqual(archiver.due_backup(stanzas, three + now), kind, (now, wal))
+        self.assertEqual(archiver.due_backup([], three), "full")
+
+
+class Problems(unittest.TestCase):
+    def setUp(self):
+        self.clock = mock.Mock(return_value=0)
+        self.enterContext(mock.patch.object(archiver, "time", monotonic=self.clock, time=self.clock))
+        self.archiver = archiver.Archiver()
+        self.archiver.stanza = "1-id"
+
+    def problem_at(self, seconds, error=None):
+        self.clock.return_value = seconds
+        with mock.patch.object(self.archiver, "switch_wal", side_effect=error):
+            self.archiver.keep_current()
+        return self.archiver.problem()
+
+    def test_wal_file_cannot_be_ended(self):
+        error = psycopg2.OperationalError("too many clients")
+        self.assertEqual(self.problem_at(60, error), "")
+        self.assertIn("0:02:00 may not be archived: too many clients", self.problem_at(120, error))
+        self.assertEqual(self.problem_at(125), "")
+
+    def test_base_backup_does_not_end(self):
+        self.assertEqual(self.problem_at(3600), "")
+        self.assertIn("has been running for 13:00:00", self.problem_at(13 * 3600))
+
+    def test_gap_is_reported_after_the_next_base_backup(self):
+        backups = [backup(1, 100), backup(3, 599), backup(4, 700)]
+        self.assertIsNone(stanza(backups, {1: 125, 2: 300, 3: 600, 4: 701}).last_gap())
+        self.archiver.gap = stanza(backups, {1: 125, 3: 600, 4: 701}).last_gap()
+        self.assertIn("from 1970-01-01T00:02:00Z to 1970-01-01T00:10:00Z", self.problem_at(800))
+        self.assertEqual(self.problem_at(4200), "")
+
+    def test_malformed_secret(self):
+        with mock.patch.object(pgbackrest, "secret", return_value="a\nb"), mock.patch.object(pgbackrest, "write_private") as write:
+            self.archiver.configure()
+        self.assertIn("must be one line", self.archiver.problem())
+        self.assertNotIn("repo1-path", write.call_args.args[1])
 
 
 class Configuration(unittest.TestCase):
@@ -84,6 +124,11 @@ class Configuration(unittest.TestCase):
             usage = mock.Mock(total=megabytes << 20)
             with mock.patch("shutil.disk_usage", return_value=usage), mock.patch.dict("os.environ", PARAMETERS="{}"):
                 self.assertEqual(patroni.parameters()["max_wal_size"], want)
+
+    def test_preloaded_libraries(self):
+        patroni.check_libraries('pg_stat_statements, "$libdir/auto_explain.so"')
+        with self.assertRaisesRegex(Failure, "timescaledb.so"):
+            patroni.check_libraries("auto_explain,timescaledb")
 
     def test_credentials_as_people_save_them(self):
         for text in "KEY=a/b+c", "\ufeffKEY=a/b+c\r\n", '# KEY=old\nexport KEY="a/b+c"\n', "OTHER_KEY=x\nKEY = 'a/b+c' \n":

@@ -10,6 +10,7 @@ RUN apt-get update \
 COPY postgres_ha /usr/lib/python3/dist-packages/postgres_ha
 COPY pgbackrest-archive-wal /usr/local/bin/
 RUN printf '#!/bin/sh\nexec python3 -m postgres_ha "$@"\n' >/usr/local/bin/postgres-ha \
+    && python3 -m compileall -q /usr/lib/python3/dist-packages/postgres_ha \
     && chmod -R a+rX /usr/lib/python3/dist-packages/postgres_ha \
     && chmod 755 /usr/local/bin/postgres-ha /usr/local/bin/pgbackrest-archive-wal \
     && postgres-ha check

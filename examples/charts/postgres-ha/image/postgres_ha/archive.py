@@ -5,6 +5,7 @@ origin, even under the same release name, and the history in a stanza has no bra
 """
 
 import dataclasses
+import itertools
 import json
 import logging
 import re
@@ -68,6 +69,13 @@ class Stanza:
 
     def has_gap(self) -> bool:
         return self.last_segment(self.backups[-1]) != max(self.wal, default=None)
+
+    def last_gap(self) -> Span | None:
+        """Returns the newest period between two base backups that lacks WAL."""
+        for later, earlier in itertools.pairwise(reversed(self.ranges())):
+            if self.last_segment(earlier.backup) != self.last_segment(later.backup):
+                return Span(start=earlier.end, stop=later.start)
+        return None
 
     def ranges(self) -> list["Range"]:
         ranges = []

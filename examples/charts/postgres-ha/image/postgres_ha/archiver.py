@@ -9,13 +9,15 @@ import time
 import psycopg2
 
 from . import archive, patroni, pgbackrest, recovery, settings
-from .common import PGDATA, RUN, cursor, select_value, write_private
+from .common import PGDATA, RUN, Failure, cursor, format_time, select_value, write_private
 
 SWITCH_SECONDS = 40  # with the loop's period and the upload, less than a minute
 IDLE_SWITCH_SECONDS = 15 * 60
 CHECK_SECONDS = 15 * 60
 RETRY_SECONDS = 30
 MAX_BACKLOG_SECONDS = 90
+MAX_BACKUP_SECONDS = 12 * 60 * 60
+GAP_REPORT_SECONDS = 60 * 60
 DAY = 24 * 60 * 60
 
 
@@ -37,7 +39,9 @@ def due_backup(stanzas: list[archive.Stanza], now: float) -> str | None:
     values = settings.load()["archive"]
     scheduled = now - (now - values["hour"] * 3600) % DAY
     is_current = stanza.backups[-1]["timestamp"]["start"] >= scheduled
-    if is_current and not stanza.has_gap():
+    # ALTER SYSTEM can turn archiving off without leaving a backlog. A base backup then fails with the reason.
+    is_receiving_wal = now - max(stanza.wal.values(), default=0) < IDLE_SWITCH_SECONDS + archive.ARCHIVE_SECONDS
+    if is_current and is_receiving_wal and not stanza.has_gap():
         return None
     last_full = max(backup["timestamp"]["start"] for backup in stanza.backups if backup["type"] == "full")
     full_days = min(7, values["keepDays"])
@@ -57,17 +61,33 @@ def backlog() -> list[float]:
 
 class Archiver:
     def __init__(self) -> None:
+        self.stanza = ""
+        self.settings_error = ""
         self.backup_error = ""
+        self.gap: archive.Span | None = None
         self.next_check = 0.0
+        self.step_started_at = time.monotonic()
+        self.switch_error = ""
+        self.current_at = time.monotonic()  # when no commit was waiting for the end of its WAL file
         self.switched_at = 0.0
         self.snapshot: object = None  # which transactions had ended at the last switch
         self.was_changed = True
+
+    def configure(self) -> None:
+        """A malformed secret must not stop the database."""
+        try:
+            pgbackrest.configure()
+        except Failure as error:
+            logging.warning("nothing can be archived: %s", error)
+            self.settings_error = str(error)
+            pgbackrest.write_configuration({})  # which still limits the WAL that waits
 
     def start(self) -> None:
         threading.Thread(target=self.run, daemon=True).start()
 
     def run(self) -> None:
         while True:
+            self.step_started_at = time.monotonic()
             try:
                 self.step()
             except Exception as error:  # without this thread, backups would stop unnoticed
@@ -80,25 +100,40 @@ class Archiver:
         if not patroni.has_database():
             return
         name = stanza_name()
-        write_private(RUN / "stanza", name)
-        if not patroni.passes("primary") or is_in_recovery():
+        if name != self.stanza:
+            write_private(RUN / "stanza", name)
+            self.stanza = name
+        is_due = time.monotonic() >= self.next_check and not self.settings_error
+        if not patroni.passes("primary"):
             self.backup_error = ""
+            self.gap = None
             self.next_check = 0
-        elif time.monotonic() >= self.next_check:
-            self.back_up(name)
+            self.current_at = time.monotonic()
+        elif is_due and recovery.is_promoted():  # Patroni reports a primary as soon as it holds the lock
+            self.back_up()
             self.backup_error = ""
             self.next_check = time.monotonic() + CHECK_SECONDS
 
-    def back_up(self, name: str) -> None:
-        source = f"{settings.load()['archive']['name']}/{name}"
-        kind = due_backup(archive.read(source), time.time())
-        if kind is None:
-            return
-        logging.info("starting a %s base backup to %s", kind, source)
-        pgbackrest.run(f"--stanza={name}", "stanza-create")
-        pgbackrest.run(f"--stanza={name}", "backup", f"--type={kind}")
-        logging.info("finished the base backup")
-        self.was_changed = True
+    def back_up(self) -> None:
+        source = f"{settings.load()['archive']['name']}/{self.stanza}"
+        stanzas = archive.read(source)
+        if kind := due_backup(stanzas, time.time()):
+            logging.info("starting a %s base backup to %s", kind, source)
+            pgbackrest.run(f"--stanza={self.stanza}", "stanza-create")
+            pgbackrest.run(f"--stanza={self.stanza}", "backup", f"--type={kind}")
+            logging.info("finished the base backup")
+            self.was_changed = True
+            stanzas = archive.require(source)
+        self.gap = stanzas[0].last_gap()
+
+    def keep_current(self) -> None:
+        try:
+            self.switch_wal()
+        except psycopg2.Error as error:
+            self.switch_error = str(error).strip()
+        else:
+            self.switch_error = ""
+            self.current_at = time.monotonic()
 
     def switch_wal(self) -> None:
         """Ends the primary's WAL file with a commit, because recovery reaches a time only if a later commit is archived.
@@ -123,21 +158,34 @@ class Archiver:
         self.switched_at = time.monotonic()
 
     def problem(self) -> str:
+        if not self.stanza:  # there is no database yet
+            return ""
+        return self.settings_error or self.wal_problem() or self.backup_problem()
+
+    def wal_problem(self) -> str:
         waiting = backlog()
         age = time.time() - min(waiting, default=time.time())
         error = RUN / "archive-error"
         if age > MAX_BACKLOG_SECONDS:
             reason = error.read_text().strip() if error.exists() else "the archive is slower than the writes"
-            return f"{len(waiting)} WAL files have waited up to {datetime.timedelta(seconds=int(age))} for the archive: {reason}"
+            return f"{len(waiting)} WAL files have waited up to {duration(age)} for the archive: {reason}"
+        delay = time.monotonic() - self.current_at
+        if delay > MAX_BACKLOG_SECONDS:
+            return f"the commits of the last {duration(delay)} may not be archived: {self.switch_error or 'the server does not respond'}"
+        return ""
+
+    def backup_problem(self) -> str:
         if self.backup_error:
             return f"no base backup can be taken: {self.backup_error}"
+        running = time.monotonic() - self.step_started_at
+        if running > MAX_BACKUP_SECONDS:
+            return f"a base backup has been running for {duration(running)}: check the archive, or raise process-max in archive.options"
+        gap = self.gap
+        if gap and time.time() - gap["stop"] < GAP_REPORT_SECONDS:
+            period = f"from {format_time(gap['start'])} to {format_time(gap['stop'])}"
+            return f"the archive works again, but lacks the WAL to restore the times {period}. This is reported for an hour"
         return ""
 
 
-def is_in_recovery() -> bool:
-    """Patroni reports a primary as soon as it holds the lock."""
-    try:
-        with cursor() as database:
-            return bool(select_value(database, "SELECT pg_is_in_recovery()"))
-    except psycopg2.OperationalError:
-        return True
+def duration(seconds: float) -> datetime.timedelta:
+    return datetime.timedelta(seconds=int(seconds))

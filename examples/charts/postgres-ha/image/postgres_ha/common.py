@@ -30,9 +30,11 @@ class Failure(Exception):
 
 def secret(name: str) -> str:
     try:
-        return pathlib.Path("/run/secrets", name).read_text()
+        text = pathlib.Path("/run/secrets", name).read_text()
     except UnicodeDecodeError:
         raise Failure(f"the secret for {name} is not UTF-8 text: save its file in that encoding, and set it again") from None
+    # Applications read the same secret, and get every byte of it.
+    return text if name == "password" else text.rstrip("\r\n")
 
 
 def write_private(path: pathlib.Path, content: str) -> None:

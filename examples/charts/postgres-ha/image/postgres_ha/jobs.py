@@ -1,12 +1,9 @@
 """The commands of the chart's hooks and of its scheduled job."""
 
 import logging
-import time
 
 from . import archive, pgbackrest, settings, status
 from .common import Failure
-
-FAILOVER_SECONDS = 60
 
 
 def check_settings(install: bool) -> None:
@@ -18,20 +15,9 @@ def check_settings(install: bool) -> None:
         archive.choose(request["source"], request["time"])
 
 
-def reports_with_primary() -> list[status.Report]:
-    deadline = time.monotonic() + FAILOVER_SECONDS
-    while True:
-        reports = status.reports()
-        if any(report["primary"] for report in reports):
-            return reports
-        if time.monotonic() > deadline:
-            raise Failure("no server is the primary, so nothing is archived")
-        time.sleep(2)
-
-
 def check_archive() -> None:
     """Fail if WAL or base backups do not reach the archive"""
-    problems = [f"{report['name']}: {report['problem']}" for report in reports_with_primary() if report["problem"]]
+    problems = [f"{report['name']}: {report['problem']}" for report in status.reports_with_primary() if report["problem"]]
     if problems:
         raise Failure("\n".join(problems))
     logging.info("no server reports a problem with the archive")
@@ -39,7 +25,7 @@ def check_archive() -> None:
 
 def report_restore() -> None:
     """Print the time that the release's restore has reached"""
-    origin = next(report["origin"] for report in reports_with_primary() if report["primary"])
+    origin = next(report["origin"] for report in status.reports_with_primary() if report["primary"])
     if origin is None or origin["request"] != settings.load()["restore"]:
         raise Failure("nothing was restored, because this release's volumes already hold a database: install under another name")
     logging.info("restored %s", origin["result"])

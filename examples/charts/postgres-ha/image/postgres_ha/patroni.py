@@ -6,6 +6,7 @@ import json
 import logging
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -77,12 +78,24 @@ def parameters() -> dict[str, object]:
 
 def check_parameters() -> None:
     """Refuse an invalid setting, which Patroni would drop"""
+    given = json.loads(os.environ["PARAMETERS"])
     with tempfile.TemporaryDirectory() as directory:
         pathlib.Path(directory, "postgresql.conf").touch()
-        options = [f"--{name}={value}" for name, value in json.loads(os.environ["PARAMETERS"]).items()]
+        options = [f"--{name}={value}" for name, value in given.items()]
         result = subprocess.run(["postgres", "-C", "port", "-D", directory, *options], capture_output=True, text=True, check=False)
     if result.returncode != 0:
         raise Failure(f"correct the chart's value parameters: {result.stderr.strip()}")
+    if "dynamic_library_path" not in given:
+        check_libraries(str(given.get("shared_preload_libraries", "")))
+
+
+def check_libraries(names: str) -> None:
+    """PostgreSQL would not start without one, and Patroni would try again for ever."""
+    for name in re.findall(r'[^\s,"]+', names):
+        directory = subprocess.run(["pg_config", "--pkglibdir"], capture_output=True, text=True, check=True).stdout.strip()
+        file = pathlib.Path(directory, name.removeprefix("$libdir/").removesuffix(".so") + ".so")
+        if not file.exists():
+            raise Failure(f"parameters.shared_preload_libraries: the image has no {file}; correct the name, or add it to the Dockerfile")
 
 
 def shared_settings() -> dict[str, object]:

@@ -47,9 +47,7 @@ def s3_options() -> dict[str, object]:
     return options
 
 
-def configure() -> None:
-    if not settings.has_archive():
-        raise Failure("this release has no archive: set the chart's value archive.url or archive.volume")
+def repository_options() -> dict[str, object]:
     archive = settings.load()["archive"]
     password = secret("archive-password").strip()
     if len(password.splitlines()) != 1:
@@ -58,8 +56,21 @@ def configure() -> None:
         "repo1-path": repository_path(archive["name"]),
         "repo1-cipher-type": "aes-256-cbc",
         "repo1-cipher-pass": password,
+    }
+    if archive["url"]:
+        options.update(s3_options())
+    return {**options, **archive["options"]}
+
+
+def configure() -> None:
+    settings.require_archive()
+    write_configuration(repository_options())
+
+
+def write_configuration(repository: dict[str, object]) -> None:
+    options: dict[str, object] = {
         "repo1-retention-full-type": "time",
-        "repo1-retention-full": archive["keepDays"],
+        "repo1-retention-full": settings.load()["archive"]["keepDays"],
         "repo1-bundle": "y",
         "repo1-block": "y",
         "compress-type": "zst",
@@ -75,9 +86,7 @@ def configure() -> None:
     if DATA.exists():
         # Beyond this, WAL is dropped, because a full volume would stop the database. The gap causes a new base backup.
         options["archive-push-queue-max"] = shutil.disk_usage(DATA).total // 4
-    if archive["url"]:
-        options.update(s3_options())
-    options.update(archive["options"])
+    options.update(repository)
     write_private(RUN / "pgbackrest.conf", "[global]\n" + "".join(f"{name}={value}\n" for name, value in options.items()))
 
 

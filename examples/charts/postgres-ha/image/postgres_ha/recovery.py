@@ -37,7 +37,7 @@ def origin() -> Origin | None:
     return json.loads(file.read_text()) if file.exists() else None
 
 
-def is_promoted(host: str) -> bool:
+def is_promoted(host: str | None = None) -> bool:
     try:
         with cursor(host) as database:
             return not select_value(database, "SELECT pg_is_in_recovery()")

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from psycopg2 import sql
 
-from . import archive, backup, pgbackrest, recovery, status
+from . import archive, backup, recovery, settings, status
 from .backup import dsn, run
 from .common import Failure, cursor, require_space, select_value
 
@@ -39,7 +39,8 @@ def check_subscriptions(names: list[str]) -> None:
             "SELECT subname, datname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = ANY(%s)", [names],
         )
         for subscription, name in database.fetchall():
-            raise Failure(f"database {name} has the subscription {subscription}: drop it first, and create it again after the restore")
+            advice = "name only other databases, or drop it and create it again after the restore"
+            raise Failure(f"database {name} has the subscription {subscription}: {advice}")
 
 
 def check_space(host: str, names: list[str]) -> None:
@@ -49,7 +50,7 @@ def check_space(host: str, names: list[str]) -> None:
     with cursor() as database:
         wal = select_value(database, "SELECT pg_size_bytes(current_setting('max_wal_size'))")
     assert isinstance(size, int) and isinstance(wal, int)
-    for report in status.reports():
+    for report in status.reports_with_primary():
         require_space(f"the volume of {report['name']}", report["free"], size + min(size, wal))
 
 
@@ -108,7 +109,6 @@ def restore_in_place(host: str) -> None:
 
 def replace(host: str, state: str, wanted: list[str]) -> None:
     names = select(backup.databases(host), wanted)
-    check_subscriptions(names)
     check_space(host, names)
     backup.create_roles(None, run("pg_dumpall", "--roles-only", "--dbname", dsn(host), stdout=subprocess.PIPE))
     databases = []
@@ -135,7 +135,7 @@ def earlier_state(when: str | None, source: str, wanted: list[str]) -> contextli
             raise Failure("--from needs --time")
         files = backup.dumped()
         return backup.loaded(data, {name: files[name] for name in select(list(files), wanted)})
-    pgbackrest.configure()
+    settings.require_archive()
     return recovery.recovered(data, archive.choose(source, when), when)
 
 
@@ -145,6 +145,7 @@ def restore(databases: list[str], when: str | None, source: str) -> None:
         signal.signal(number, signal.default_int_handler)
     backup.configure_clients()
     with backup.exclusive():
+        check_subscriptions(databases or backup.databases(None))
         earlier = earlier_state(when, source, databases)
         backup.remove_leftovers()
         backup.WORK.mkdir()

@@ -125,10 +125,11 @@ class Server:
         if PGDATA.exists() and not patroni.has_database():
             self.retry(remove_partial_copy)
         may_create = self.retry(may_create_database)
-        if settings.has_archive():
+        if may_create and settings.has_archive():
             pgbackrest.configure()
-            may_create = may_create and not self.restore()
+            may_create = not self.restore()
         if settings.writes_archive():
+            self.archiver.configure()
             self.archiver.start()
         patroni.configure(may_create)
         self.processes.append(patroni.start())
@@ -169,7 +170,7 @@ class Server:
 
     def repair_primary(self) -> None:
         if settings.writes_archive():
-            self.archiver.switch_wal()
+            self.archiver.keep_current()
         if settings.load()["single"]:
             self.check_last_copy()
         elif etcd.is_member():
@@ -180,8 +181,8 @@ class Server:
         size = shutil.disk_usage(DATA).total
         if size == self.volume_size:
             return
-        if settings.has_archive():
-            pgbackrest.configure()
+        if settings.writes_archive():
+            self.archiver.configure()
         patroni.configure()
         patroni.post("reload", {}, timeout=10)
         self.volume_size = size

@@ -5,6 +5,8 @@ import json
 import pathlib
 from typing import TypedDict
 
+from .common import Failure
+
 
 class Archive(TypedDict):
     name: str
@@ -39,6 +41,11 @@ def load() -> Settings:
 def has_archive() -> bool:
     archive = load()["archive"]
     return bool(archive["url"] or archive["volume"])
+
+
+def require_archive() -> None:
+    if not has_archive():
+        raise Failure("this release has no archive: set the chart's value archive.url or archive.volume")
 
 
 def writes_archive() -> bool:

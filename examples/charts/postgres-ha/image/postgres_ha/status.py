@@ -14,11 +14,12 @@ from typing import TypedDict
 
 from . import etcd, patroni, recovery, standby
 from .archiver import Archiver
-from .common import DATA, UNAVAILABLE, own_name, request
+from .common import DATA, UNAVAILABLE, Failure, own_name, request
 
 PORT = 8009
 POLL_SECONDS = 0.25
 VALID_SECONDS = 3
+FAILOVER_SECONDS = 60
 
 
 class Stored(TypedDict):
@@ -50,6 +51,17 @@ def reports() -> list[Report]:
         with contextlib.suppress(*UNAVAILABLE):
             received.append(json.loads(request(f"http://{host}:{PORT}/report", timeout=5)))
     return [report for report in received if "name" in report]  # chart 1.0.0 responds with other fields
+
+
+def reports_with_primary() -> list[Report]:
+    deadline = time.monotonic() + FAILOVER_SECONDS
+    while True:
+        received = reports()
+        if any(report["primary"] for report in received):
+            return received
+        if time.monotonic() > deadline:
+            raise Failure("no server is the primary")
+        time.sleep(2)
 
 
 def is_ready() -> bool:
