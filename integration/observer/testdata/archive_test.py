@@ -6,7 +6,7 @@ from unittest import mock
 
 import psycopg2
 
-from postgres_ha import archive, archiver, patroni, pgbackrest
+from postgres_ha import archive, archiver, patroni, pgbackrest, settings
 from postgres_ha.common import Failure, parse_time
 
 DAY = 86400
@@ -129,6 +129,11 @@ class Configuration(unittest.TestCase):
         patroni.check_libraries('pg_stat_statements, "$libdir/auto_explain.so"')
         with self.assertRaisesRegex(Failure, "timescaledb.so"):
             patroni.check_libraries("auto_explain,timescaledb")
+
+    def test_boolean_options(self):
+        with mock.patch.dict(settings.load()["archive"], options={"repo1-block": False, "delta": True, "process-max": 1}):
+            options = pgbackrest.repository_options()
+        self.assertEqual([options["repo1-block"], options["delta"], options["process-max"]], ["n", "y", 1])
 
     def test_credentials_as_people_save_them(self):
         for text in "KEY=a/b+c", "\ufeffKEY=a/b+c\r\n", '# KEY=old\nexport KEY="a/b+c"\n', "OTHER_KEY=x\nKEY = 'a/b+c' \n":

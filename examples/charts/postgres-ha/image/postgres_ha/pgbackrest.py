@@ -59,7 +59,11 @@ def repository_options() -> dict[str, object]:
     }
     if archive["url"]:
         options.update(s3_options())
-    return {**options, **archive["options"]}
+    for name, value in archive["options"].items():
+        if isinstance(value, bool):  # YAML reads pgBackRest's y and n as such
+            value = "y" if value else "n"
+        options[name] = value
+    return options
 
 
 def configure() -> None:
