@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import functools
 import http.client
 import json
 import os
@@ -82,12 +83,16 @@ def address(name: str) -> str:
     return f"{name}.{os.environ['PEERS']}"
 
 
+@functools.cache
+def opener() -> urllib.request.OpenerDirector:
+    """Building one reads all CA certificates. It ignores the proxy variables that Docker can add to every container."""
+    return urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
 def request(url: str, body: object = None, headers: dict[str, str] | None = None, timeout: float = 3) -> bytes:
     """Returns the body of the response. A request with a body is a POST of JSON."""
     data = None if body is None else json.dumps(body).encode()
-    # Docker can add proxy variables to every container.
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with opener.open(urllib.request.Request(url, data, headers or {}), timeout=timeout) as response:
+    with opener().open(urllib.request.Request(url, data, headers or {}), timeout=timeout) as response:
         content: bytes = response.read()
     return content
 
