@@ -83,7 +83,6 @@ func interruptRestores(t *testing.T, r *replicated, moment string) {
 	}
 	for _, each := range interruptions {
 		r.shoal(t, "exec", backupService, "timeout", "150", "sh", "-ec", fmt.Sprintf(`
-			rm -rf /backup/restoring
 			PGAPPNAME=%s psql -c "BEGIN; COMMENT ON DATABASE app IS ''; SELECT pg_sleep(150)" >/dev/null 2>&1 &
 			postgres-ha restore --time '%s' >/tmp/restore.log 2>&1 &
 			echo $! >/tmp/restore.pid

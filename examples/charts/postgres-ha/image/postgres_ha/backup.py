@@ -54,6 +54,7 @@ def idle() -> None:
 def exclusive() -> Iterator[None]:
     """Keeps dumps and restores apart, also those of "shoal run" in other containers."""
     lock = os.open(VOLUME, os.O_RDONLY)
+    os.set_inheritable(lock, True)  # pgBackRest and PostgreSQL still write for a moment after a restore is killed
     try:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)

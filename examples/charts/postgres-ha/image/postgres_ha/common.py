@@ -22,7 +22,11 @@ RUN = pathlib.Path("/run/postgresql")  # in memory
 UNAVAILABLE = (OSError, http.client.HTTPException)
 
 # A prefix for programs that must not outlive a restore that is killed, because the next one uses the same directory.
-UNTIL_PARENT_ENDS = ["setpriv", "--pdeathsig", "INT"]
+UNTIL_PARENT_ENDS = [
+    "env", "--default-signal=INT",  # a shell's background jobs ignore it
+    "setpriv", "--pdeathsig", "INT",
+    "sh", "-c", f'[ $PPID = {os.getpid()} ] && exec "$@"', "sh",  # the parent may have ended before that
+]
 
 
 class Failure(Exception):

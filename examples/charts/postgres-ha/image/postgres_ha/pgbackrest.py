@@ -95,7 +95,8 @@ def write_configuration(repository: dict[str, object]) -> None:
 
 
 def run(*arguments: str) -> str:
-    result = subprocess.run([*UNTIL_PARENT_ENDS, "pgbackrest", *arguments], capture_output=True, text=True, errors="replace", check=False)
+    command = [*UNTIL_PARENT_ENDS, "pgbackrest", *arguments]
+    result = subprocess.run(command, capture_output=True, text=True, errors="replace", close_fds=False, check=False)
     if result.returncode != 0:
         raise Failure(f"pgbackrest: {(result.stderr or result.stdout).strip()}")
     return result.stdout

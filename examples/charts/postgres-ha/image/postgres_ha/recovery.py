@@ -61,7 +61,7 @@ def private_server(data: pathlib.Path, **parameters: str) -> Iterator[str]:
             **parameters,
         }
         options = [f"--{name}={value}" for name, value in parameters.items()]
-        process = subprocess.Popen([*UNTIL_PARENT_ENDS, "postgres", "-D", data, *options], stdout=log, stderr=log)
+        process = subprocess.Popen([*UNTIL_PARENT_ENDS, "postgres", "-D", data, *options], stdout=log, stderr=log, close_fds=False)
         try:
             while not is_promoted(host):
                 if process.poll() is not None:
