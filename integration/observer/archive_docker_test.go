@@ -69,6 +69,16 @@ func (b *bucket) stanzas(t testing.TB) (stanzas []string) {
 	return slices.Compact(stanzas)
 }
 
+// loseFirstHistory has the effect of a failover while archiving was turned off.
+func (b *bucket) loseFirstHistory(t testing.TB) {
+	t.Helper()
+	key := "postgres/" + strings.Replace(b.stanzas(t)[0], "/", "/archive/", 1) + "/17-1/00000002.history"
+	_, err := b.backend.HeadObject("backups", key)
+	harness.Must(t, err)
+	_, err = b.backend.DeleteObject("backups", key)
+	harness.Must(t, err)
+}
+
 // awaitBaseBackup waits until a release can restore the present.
 func (r *replicated) awaitBaseBackup(t testing.TB, stanzas int) {
 	t.Helper()

@@ -26,6 +26,7 @@ func (r *replicated) dropLedger(t testing.TB) string {
 
 // restoreDroppedTable gets back every acknowledged row: from a copy, and by replacing the database.
 func restoreDroppedTable(t *testing.T, r *replicated) {
+	r.bucket.loseFirstHistory(t)
 	r.query(t, slowTable)
 	moment := r.dropLedger(t)
 	stanzas := r.bucket.stanzas(t)

@@ -22,7 +22,16 @@ def backup(segment, time, kind="full"):
 
 
 def stanza(backups, wal, name="1-id"):
-    return archive.Stanza("db", name, backups, wal)
+    return archive.Stanza("db", name, backups, wal, dict.fromkeys(wal, 1))
+
+
+def listed(backups, files, *others):
+    listing = {f"17-1/x/{name}-{'a' * 40}.zst": {"time": time} for name, time in files.items()}
+    listing.update({f"17-1/{name}": {"time": 92} for name in others})
+    result = stanza(backups, {})
+    with mock.patch.object(pgbackrest, "run", return_value=json.dumps(listing)):
+        archive.read_wal(result)
+    return result
 
 
 class Times(unittest.TestCase):
@@ -59,10 +68,18 @@ class Times(unittest.TestCase):
 
     def test_wal_of_an_abandoned_timeline_is_ignored(self):
         files = {wal_name(1): 10, wal_name(2): 90, wal_name(3): 91, wal_name(2, timeline=2): 20}
-        listing = {f"17-1/x/{name}-{'a' * 40}.zst": {"time": time} for name, time in files.items()}
-        listing[f"17-1/x/{wal_name(4)}.partial-{'a' * 40}.zst"] = {"time": 92}
-        with mock.patch.object(pgbackrest, "run", return_value=json.dumps(listing)):
-            self.assertEqual(archive.read_wal(stanza([], {})), {1: 10, 2: 20})
+        self.assertEqual(listed([], files, f"x/{wal_name(4)}.partial-{'a' * 40}.zst").wal, {1: 10, 2: 20})
+
+    def test_missing_history_files(self):
+        files = {wal_name(1): 105, wal_name(2, timeline=2): 205, wal_name(3, timeline=10): 305}
+        for history, want in {
+            "none": ("current", 100, True),
+            "00000002.history": ("2", 200, True),
+            "0000000A.history": ("10", 300, False),
+        }.items():
+            found = listed([backup(1, 10)], files, history)
+            times, = found.ranges()
+            self.assertEqual((times.target_timeline(), times.end, found.has_gap()), want, history)
 
 
 class Schedule(unittest.TestCase):

@@ -49,7 +49,9 @@ class Stanza:
     directory: str  # the release's archive.name
     name: str
     backups: list[Backup]  # oldest first
-    wal: dict[int, int]  # when each segment was stored
+    wal: dict[int, int] = dataclasses.field(default_factory=dict)  # when each segment was stored
+    timelines: dict[int, int] = dataclasses.field(default_factory=dict)  # of each segment
+    histories: set[int] = dataclasses.field(default_factory=set)  # the timelines whose history file is stored
 
     def __str__(self) -> str:
         return f"{self.directory}/{self.name}"
@@ -62,10 +64,15 @@ class Stanza:
 
     def last_segment(self, backup: Backup) -> int:
         """Returns the last segment before the first gap after a backup."""
-        number = segment_number(backup["archive"]["start"])
+        start = backup["archive"]["start"]
+        reachable = {timeline(start), *self.histories}
+        number = segment_number(start)
+        last = number - 1
         while number in self.wal:
+            if self.timelines[number] in reachable:
+                last = number
             number += 1
-        return number - 1
+        return last
 
     def has_gap(self) -> bool:
         return self.last_segment(self.backups[-1]) != max(self.wal, default=None)
@@ -96,27 +103,37 @@ class Range:
     start: int
     end: int
 
+    def target_timeline(self) -> str:
+        """With "latest", PostgreSQL would stop at the first missing history file, although each lists all earlier timelines."""
+        last = self.stanza.timelines[self.stanza.last_segment(self.backup)]
+        return "current" if last == timeline(self.backup["archive"]["start"]) else str(last)
+
+
+def timeline(name: str) -> int:
+    return int(name[:8], 16)
+
 
 def segment_number(name: str) -> int:
     """A name has 8 digits of the timeline, and then the position. Each 4 GB has 256 segments."""
     return int(name[8:16], 16) * 256 + int(name[16:24], 16)
 
 
-def read_wal(stanza: Stanza) -> dict[int, int]:
+def read_wal(stanza: Stanza) -> None:
     listing = json.loads(pgbackrest.run(*stanza.options(), "repo-ls", "--recurse", "--output=json", f"archive/{stanza.name}"))
     stored = {}
     for path, file in listing.items():
         if match := re.search(r"/([0-9A-F]{24})-[0-9a-f]{40}(\.\w+)?$", path):
             stored[match[1]] = file["time"]
+        elif match := re.search(r"/([0-9A-F]{8})\.history$", path):
+            stanza.histories.add(timeline(match[1]))
     # A former primary may have archived WAL beyond the start of the next timeline, which recovery ignores.
-    wal: dict[int, int] = {}
     lowest = None
     for name in sorted(stored, reverse=True):
         number = segment_number(name)
         if lowest is None or number < lowest:
-            wal[number] = stored[name]
+            stanza.wal[number] = stored[name]
+            stanza.timelines[number] = timeline(name)
             lowest = number
-    return wal
 
 
 def read(source: str = "") -> list[Stanza]:
@@ -132,8 +149,8 @@ def read(source: str = "") -> list[Stanza]:
             advice = "check its place, its credentials, and that archive.passwordSecretName has the password that it was written with"
             raise Failure(f"cannot read the archive {directory}; {advice}:\n{reason}")
         if listed["backup"]:
-            stanza = Stanza(directory, listed["name"], listed["backup"], {})
-            stanza.wal = read_wal(stanza)
+            stanza = Stanza(directory, listed["name"], listed["backup"])
+            read_wal(stanza)
             stanzas.append(stanza)
     return sorted(stanzas, key=lambda stanza: stanza.backups[0]["timestamp"]["start"])
 
@@ -172,7 +189,7 @@ def require(source: str) -> list[Stanza]:
     stanzas = read(source)
     if not stanzas:
         name = source or settings.load()["archive"]["name"]
-        raise Failure(f"the archive has no base backup of {name}: check that name, and archive.url or archive.volume")
+        raise Failure(f"the archive has no base backup of {name}: wait for the first, or check that name and archive.url or archive.volume")
     return stanzas
 
 

@@ -66,6 +66,7 @@ class Archiver:
         self.backup_error = ""
         self.gap: archive.Span | None = None
         self.next_check = 0.0
+        self.check_period = RETRY_SECONDS  # short at first, because a gap shows only once newer WAL is archived
         self.step_started_at = time.monotonic()
         self.switch_error = ""
         self.current_at = time.monotonic()  # when no commit was waiting for the end of its WAL file
@@ -108,17 +109,21 @@ class Archiver:
             self.backup_error = ""
             self.gap = None
             self.next_check = 0
+            self.check_period = RETRY_SECONDS
             self.current_at = time.monotonic()
         elif is_due and recovery.is_promoted():  # Patroni reports a primary as soon as it holds the lock
             self.back_up()
             self.backup_error = ""
-            self.next_check = time.monotonic() + CHECK_SECONDS
+            self.next_check = time.monotonic() + self.check_period
+            self.check_period = min(2 * self.check_period, CHECK_SECONDS)
 
     def back_up(self) -> None:
         source = f"{settings.load()['archive']['name']}/{self.stanza}"
         stanzas = archive.read(source)
         if kind := due_backup(stanzas, time.time()):
             logging.info("starting a %s base backup to %s", kind, source)
+            with cursor(options="-c statement_timeout=0") as database:
+                database.execute("CHECKPOINT")  # pgBackRest refuses a promoted server until its first
             pgbackrest.run(f"--stanza={self.stanza}", "stanza-create")
             pgbackrest.run(f"--stanza={self.stanza}", "backup", f"--type={kind}")
             logging.info("finished the base backup")

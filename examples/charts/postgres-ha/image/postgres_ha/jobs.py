@@ -27,5 +27,6 @@ def report_restore() -> None:
     """Print the time that the release's restore has reached"""
     origin = next(report["origin"] for report in status.reports_with_primary() if report["primary"])
     if origin is None or origin["request"] != settings.load()["restore"]:
-        raise Failure("nothing was restored, because this release's volumes already hold a database: install under another name")
+        advice = "install under another name, or uninstall this release and remove its volumes first"
+        raise Failure(f"nothing was restored, because this release's volumes already hold a database: {advice}")
     logging.info("restored %s", origin["result"])

@@ -103,7 +103,7 @@ def replay(data: pathlib.Path, chosen: archive.Range, target: str = "recovery_ta
         # PostgreSQL takes any exit status up to 125 for the end of the archive, but only 1 means that.
         "restore_command": fetch + " %f %p || exit $(($? == 1 ? 1 : 255))",
         "recovery_target_action": "promote",
-        "recovery_target_timeline": "latest",
+        "recovery_target_timeline": chosen.target_timeline(),
         "wal_keep_size": "64MB",  # for position_of
     }
     with private_server(data, **parameters) as host, cursor(host) as database:
