@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,6 +20,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
+	"shoal/internal/tiertest"
 )
 
 const (
@@ -30,6 +32,7 @@ const (
 type bucket struct {
 	backend    *s3mem.Backend
 	isRefusing atomic.Bool
+	stall      sync.RWMutex // requests wait while it is locked
 }
 
 func newBucket(t testing.TB) *bucket {
@@ -48,6 +51,8 @@ func (b *bucket) serve(t testing.TB, s *harness.Site) []string {
 			http.Error(w, "the key has expired", http.StatusForbidden)
 			return
 		}
+		b.stall.RLock()
+		defer b.stall.RUnlock()
 		s3.ServeHTTP(w, r)
 	}))
 	return []string{
@@ -141,6 +146,36 @@ func failArchive(t *testing.T, r *replicated) {
 	}
 }
 
+// TestStalledArchiveFillsNoVolume writes more WAL than the volume holds, while S3 does not respond.
+func TestStalledArchiveFillsNoVolume(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	r := prepareReplicated(t, 1, newBucket(t))
+	r.shoal(t, "volume", "class", "create", "--driver", "xfs", "limited")
+	r.install(t, "db", "--set", "replicas=1,storage.class=limited,storage.size=800M")
+	r.awaitBaseBackup(t, 1)
+	awaitFailedCheck := func(reason string) {
+		harness.WaitFor(t, reason, func() (string, bool) {
+			out, code := harness.ExitCode(t, r.Host(1), "job", "run", "--wait", archiveJob)
+			return out, code != 0 && strings.Contains(out, reason)
+		})
+	}
+
+	r.bucket.stall.Lock()
+	resume := sync.OnceFunc(r.bucket.stall.Unlock)
+	defer resume()
+	r.query(t, slices.Repeat([]string{"SELECT pg_current_xact_id(), pg_sleep(1)", "SELECT pg_switch_wal()"}, 55)...)
+	awaitFailedCheck("cannot be restored: the archive does not respond")
+	r.query(t, "CREATE TABLE answer AS SELECT 42")
+
+	resume()
+	awaitFailedCheck("the archive works again, but lacks the WAL")
+	r.shoal(t, "exec", backupService, "postgres-ha", "restore", "--time", "latest", "app")
+	if answer := r.query(t, "TABLE answer"); answer != "42" {
+		t.Errorf("the restored table has %q", answer)
+	}
+}
+
 func (r *replicated) handOver(t testing.TB, primary *lab.Host) {
 	t.Helper()
 	candidate, err := r.onServer(t, harness.Others(r.Hosts(), primary)[0], "uname", "-n")
@@ -153,7 +188,7 @@ func (r *replicated) handOver(t testing.TB, primary *lab.Host) {
 
 // BenchmarkArchiving compares pgbench on two releases of one cluster, of which one archives.
 func BenchmarkArchiving(b *testing.B) {
-	r := prepareReplicated(b, newBucket(b))
+	r := prepareReplicated(b, hostCount, newBucket(b))
 	r.install(b, "db")
 	r.shoal(b, "app", "install", "plain", r.bundle)
 	r.awaitBaseBackup(b, 1)

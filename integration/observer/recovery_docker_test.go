@@ -213,7 +213,7 @@ func loseAllVolumes(t *testing.T, r *replicated) {
 func TestSingleDatabaseGrows(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
-	r := prepareReplicated(t, newBucket(t))
+	r := prepareReplicated(t, hostCount, newBucket(t))
 	share := filepath.Join(r.Dir(), "share")
 	harness.Must(t, os.Mkdir(share, 0o755))
 	r.shoal(t, "volume", "class", "create", "--driver", "shared", "--path", share, "nas")

@@ -46,13 +46,13 @@ func prepareHosts(t testing.TB, hosts int, b *bucket, bundle string) *replicated
 }
 
 // prepareReplicated builds the chart's Dockerfile on h1, and bundles it as one does without a registry.
-func prepareReplicated(t testing.TB, b *bucket) *replicated {
+func prepareReplicated(t testing.TB, hosts int, b *bucket) *replicated {
 	t.Helper()
 	base, err := debian.Patroni().Install(t.Context())
 	harness.Available(t, err)
 	chart, err := filepath.Abs(replicatedChart)
 	harness.Must(t, err)
-	r := prepareHosts(t, hostCount, b, filepath.Join(t.TempDir(), "postgres-ha.bundle"))
+	r := prepareHosts(t, hosts, b, filepath.Join(t.TempDir(), "postgres-ha.bundle"))
 	h1 := r.Host(1)
 	harness.EngineDocker(t, h1, "import", filepath.Join(base, "rootfs.tar"), "debian:13-slim")
 	harness.OnHost(t, h1, "DOCKER_BUILDKIT=0 docker -H unix://%s build -t postgres-ha:1.1.0 %s/image", h1.DockerSocket(), chart)
@@ -63,7 +63,7 @@ func prepareReplicated(t testing.TB, b *bucket) *replicated {
 // newReplicated installs three servers.
 func newReplicated(t testing.TB, b *bucket) *replicated {
 	t.Helper()
-	r := prepareReplicated(t, b)
+	r := prepareReplicated(t, hostCount, b)
 	r.install(t, "db", "--set", fmt.Sprint("proxy.port=", databasePort), "--set", "backup.repository=offsite,parameters.wal_level=logical,slots={kept}")
 	r.startWriters(t)
 	r.awaitBaseBackup(t, 1)

@@ -129,10 +129,9 @@ class Problems(unittest.TestCase):
         self.assertEqual(self.problem_at(4200), "")
 
     def test_malformed_secret(self):
-        with mock.patch.object(pgbackrest, "secret", return_value="a\nb"), mock.patch.object(pgbackrest, "write_private") as write:
+        with mock.patch.object(pgbackrest, "secret", return_value="a\nb"):
             self.archiver.configure()
         self.assertIn("must be one line", self.archiver.problem())
-        self.assertNotIn("repo1-path", write.call_args.args[1])
 
 
 class Configuration(unittest.TestCase):

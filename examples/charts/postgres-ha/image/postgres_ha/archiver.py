@@ -19,6 +19,9 @@ MAX_BACKLOG_SECONDS = 90
 MAX_BACKUP_SECONDS = 12 * 60 * 60
 GAP_REPORT_SECONDS = 60 * 60
 DAY = 24 * 60 * 60
+# pgbackrest-archive-wal writes these.
+UPLOAD_ERROR = RUN / "archive-error"
+DROPPED = RUN / "archive-dropped"
 
 
 def stanza_name() -> str:
@@ -81,7 +84,6 @@ class Archiver:
         except Failure as error:
             logging.warning("nothing can be archived: %s", error)
             self.settings_error = str(error)
-            pgbackrest.write_configuration({})  # which still limits the WAL that waits
 
     def start(self) -> None:
         threading.Thread(target=self.run, daemon=True).start()
@@ -104,10 +106,13 @@ class Archiver:
         if name != self.stanza:
             write_private(RUN / "stanza", name)
             self.stanza = name
+        if DROPPED.exists():
+            self.next_check = min(self.next_check, time.monotonic() + RETRY_SECONDS)
         is_due = time.monotonic() >= self.next_check and not self.settings_error
         if not patroni.passes("primary"):
             self.backup_error = ""
             self.gap = None
+            DROPPED.unlink(missing_ok=True)
             self.next_check = 0
             self.check_period = RETRY_SECONDS
             self.current_at = time.monotonic()
@@ -130,6 +135,8 @@ class Archiver:
             self.was_changed = True
             stanzas = archive.require(source)
         self.gap = stanzas[0].last_gap()
+        if kind or not backlog():
+            DROPPED.unlink(missing_ok=True)
 
     def keep_current(self) -> None:
         try:
@@ -149,7 +156,6 @@ class Archiver:
         if age < SWITCH_SECONDS:
             return
         if backlog():
-            self.next_check = min(self.next_check, time.monotonic() + 4 * RETRY_SECONDS)  # to find a gap soon
             return
         with cursor(options="-c synchronous_commit=local") as database:
             is_changed = select_value(database, "SELECT pg_current_snapshot()::text") != self.snapshot
@@ -170,10 +176,10 @@ class Archiver:
     def wal_problem(self) -> str:
         waiting = backlog()
         age = time.time() - min(waiting, default=time.time())
-        error = RUN / "archive-error"
+        if DROPPED.exists():
+            return f"WAL was dropped to keep the volume from filling, so the newest times cannot be restored: {upload_error()}"
         if age > MAX_BACKLOG_SECONDS:
-            reason = error.read_text().strip() if error.exists() else "the archive is slower than the writes"
-            return f"{len(waiting)} WAL files have waited up to {duration(age)} for the archive: {reason}"
+            return f"{len(waiting)} WAL files have waited up to {duration(age)} for the archive: {upload_error()}"
         delay = time.monotonic() - self.current_at
         if delay > MAX_BACKLOG_SECONDS:
             return f"the commits of the last {duration(delay)} may not be archived: {self.switch_error or 'the server does not respond'}"
@@ -190,6 +196,13 @@ class Archiver:
             period = f"from {format_time(gap['start'])} to {format_time(gap['stop'])}"
             return f"the archive works again, but lacks the WAL to restore the times {period}. This is reported for an hour"
         return ""
+
+
+def upload_error() -> str:
+    try:
+        return UPLOAD_ERROR.read_text(errors="replace").strip()
+    except FileNotFoundError:
+        return "the archive does not respond, or is slower than the writes"
 
 
 def duration(seconds: float) -> datetime.timedelta:

@@ -1,12 +1,11 @@
 """pgBackRest's configuration, and the calls of it."""
 
 import re
-import shutil
 import subprocess
 import urllib.parse
 
 from . import settings
-from .common import DATA, RUN, UNTIL_PARENT_ENDS, Failure, secret, write_private
+from .common import RUN, UNTIL_PARENT_ENDS, Failure, secret, write_private
 
 VOLUME = "/archive"
 
@@ -68,10 +67,6 @@ def repository_options() -> dict[str, object]:
 
 def configure() -> None:
     settings.require_archive()
-    write_configuration(repository_options())
-
-
-def write_configuration(repository: dict[str, object]) -> None:
     options: dict[str, object] = {
         "repo1-retention-full-type": "time",
         "repo1-retention-full": settings.load()["archive"]["keepDays"],
@@ -87,10 +82,7 @@ def write_configuration(repository: dict[str, object]) -> None:
         "log-level-console": "off",
         "log-level-stderr": "warn",
     }
-    if DATA.exists():
-        # Beyond this, WAL is dropped, because a full volume would stop the database. The gap causes a new base backup.
-        options["archive-push-queue-max"] = shutil.disk_usage(DATA).total // 4
-    options.update(repository)
+    options.update(repository_options())
     write_private(RUN / "pgbackrest.conf", "[global]\n" + "".join(f"{name}={value}\n" for name, value in options.items()))
 
 

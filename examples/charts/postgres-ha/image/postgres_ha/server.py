@@ -181,8 +181,6 @@ class Server:
         size = shutil.disk_usage(DATA).total
         if size == self.volume_size:
             return
-        if settings.writes_archive():
-            self.archiver.configure()
         patroni.configure()
         patroni.post("reload", {}, timeout=10)
         self.volume_size = size
