@@ -48,6 +48,29 @@ func TestAnnouncement(t *testing.T) {
 	}
 }
 
+func TestScriptStartsNoDaemonOnALaptop(t *testing.T) {
+	present := "unix://" + t.TempDir()
+	missing := present + "/docker.sock"
+	for _, c := range []struct {
+		stored, variable, engine string
+		flags                    Host
+		isRefused                bool
+	}{
+		{stored: "prod", engine: missing, isRefused: true},
+		{stored: "prod", engine: present},
+		{stored: "prod", engine: missing, flags: Host{Addr: "ssh://new"}},
+		{stored: "prod", engine: missing, flags: Host{context: "prod"}},
+		{stored: "prod", engine: missing, variable: "SHOAL_HOST=ssh://new"},
+		{engine: missing},
+	} {
+		s := shellWith(t, c.stored, c.variable)
+		s.Host = c.flags
+		if err := s.confirmNewDaemon("become a manager", c.engine); (err != nil) != c.isRefused {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}
+
 func TestFileContext(t *testing.T) {
 	for _, c := range []struct {
 		stored, variable string

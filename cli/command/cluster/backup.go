@@ -168,6 +168,9 @@ func RestoreCommand(s *command.Shell) *command.Command {
 			"With --repo instead of FILE, the state comes from a repository, and 'shoal volume restore-lost' completes the rebuild.",
 		Flags: f, Min: 0, Max: 1,
 		Run: func(ctx context.Context, args []string) error {
+			if err := s.ConfirmLocal("become the only manager of the cluster", d.engine); err != nil {
+				return err
+			}
 			switch {
 			case len(args) == 1 && source == rebuildFlags{}:
 				return runRestore(ctx, s, args[0], keyFile, d, f)
