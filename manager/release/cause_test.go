@@ -11,6 +11,7 @@ import (
 	"shoal/api"
 	"shoal/api/appspec"
 	"shoal/api/failure"
+	"shoal/api/notify"
 	"shoal/api/stackspec"
 )
 
@@ -78,6 +79,16 @@ func TestFailedDeploysShowAndKeepTheirCause(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestUninstallEndsTheProblemOfAFailedDeploy(t *testing.T) {
+	runWithSite(t, func(c *cluster) {
+		deployChart(c, "broken")
+		c.contains(c.problem(notify.DeployFailed).Summary, "stack shop")
+		c.succeeds("/uninstall", appspec.Uninstall{KeepHistory: true})
+		c.wait(5 * time.Minute)
+		c.equal("problem", c.problem(notify.DeployFailed).Summary, "")
+	})
 }
 
 func TestFailedServiceUpdatesShowTheirCause(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/api"
+	"shoal/api/appspec"
 	"shoal/api/stackspec"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -38,7 +39,7 @@ func failedDeploys(f facts) (found []condition) {
 			} else if f.view.Stack(failure.Stack) != nil && isEmpty(f.view, failure.Stack) {
 				c.fix += ` # then deploy again, or run "shoal stack rm ` + failure.Stack + `"`
 			}
-			c.notice = f.view.Stack(failure.Stack) == nil && f.view.Release(failure.Stack) == nil // nothing is left that could recover
+			c.notice = f.view.Stack(failure.Stack) == nil && !isInstalled(f.view, failure.Stack) // nothing is left that could recover
 			if c.notice && f.now.Sub(failure.At) > noticeTime {
 				continue
 			}
@@ -56,6 +57,12 @@ func failedDeploys(f facts) (found []condition) {
 		found = append(found, c)
 	}
 	return found
+}
+
+// isInstalled is false for a release that is stored only for its volumes or its history.
+func isInstalled(v *state.View, name string) bool {
+	r := v.Release(name)
+	return r != nil && r.Latest().Status != appspec.Uninstalled
 }
 
 func isEmpty(v *state.View, stack string) bool {
