@@ -126,7 +126,7 @@ class Problems(unittest.TestCase):
         self.assertIsNone(stanza(backups, {1: 125, 2: 300, 3: 600, 4: 701}).last_gap())
         self.archiver.gap = stanza(backups, {1: 125, 3: 600, 4: 701}).last_gap()
         self.assertIn("from 1970-01-01T00:02:00Z to 1970-01-01T00:10:00Z", self.problem_at(800))
-        self.assertEqual(self.problem_at(4200), "")
+        self.assertEqual(self.problem_at(1200), "")
 
     def test_malformed_secret(self):
         with mock.patch.object(pgbackrest, "secret", return_value="a\nb"):

@@ -17,7 +17,7 @@ CHECK_SECONDS = 15 * 60
 RETRY_SECONDS = 30
 MAX_BACKLOG_SECONDS = 90
 MAX_BACKUP_SECONDS = 12 * 60 * 60
-GAP_REPORT_SECONDS = 60 * 60
+GAP_REPORT_SECONDS = 10 * 60  # several runs of the check; a new failure sends no notification meanwhile
 DAY = 24 * 60 * 60
 # pgbackrest-archive-wal writes these.
 UPLOAD_ERROR = RUN / "archive-error"
@@ -194,7 +194,7 @@ class Archiver:
         gap = self.gap
         if gap and time.time() - gap["stop"] < GAP_REPORT_SECONDS:
             period = f"from {format_time(gap['start'])} to {format_time(gap['stop'])}"
-            return f"the archive works again, but lacks the WAL to restore the times {period}. This is reported for an hour"
+            return f"the archive works again, but lacks the WAL to restore the times {period}. This is reported for ten minutes"
         return ""
 
 
