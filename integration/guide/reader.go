@@ -48,7 +48,7 @@ func (r *Reader) Follow(t *testing.T, path string) {
 	for _, s := range steps {
 		switch {
 		case s.file != "":
-			r.Save(t, s.file, s.content)
+			r.Save(t, s.file, r.expand(s.content))
 		case s.command == "poweroff":
 			harness.Must(t, r.host(t, s).PowerOff())
 		case strings.HasPrefix(s.command, "export "):
