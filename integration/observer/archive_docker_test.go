@@ -180,10 +180,13 @@ func (r *replicated) handOver(t testing.TB, primary *lab.Host) {
 	t.Helper()
 	candidate, err := r.onServer(t, harness.Others(r.Hosts(), primary)[0], "uname", "-n")
 	harness.Must(t, err)
-	out, err := r.onServer(t, primary, "patronictl", "switchover", "--force", "--candidate", candidate)
-	harness.Must(t, err)
-	harness.Contains(t, out, "Successfully switched over")
-	r.awaitPrimary(t)
+	// Patroni's first request to a standby can use a connection to its former task, and then refuses it.
+	harness.WaitFor(t, "a hand-over to "+candidate, func() (string, bool) {
+		out, err := r.onServer(t, primary, "patronictl", "switchover", "--force", "--candidate", candidate)
+		harness.Must(t, err)
+		return out, !strings.Contains(out, "details: 412")
+	})
+	harness.WaitFor(t, "another primary", func() (string, bool) { return "", r.awaitPrimary(t) != primary })
 }
 
 // BenchmarkArchiving compares pgbench on two releases of one cluster, of which one archives.
