@@ -9,6 +9,7 @@ import (
 	"shoal/api/assignment"
 	"shoal/api/converge"
 	"shoal/internal/taskstate"
+	"shoal/manager/binding"
 	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
@@ -113,8 +114,51 @@ func (a *adoption) adopt(nodeID string, h assignment.HeldTask) error {
 			}
 		}
 	}
+	for _, mounted := range t.Volumes {
+		if err := a.moveReservation(mounted.VolumeID, nodeID); err != nil {
+			return err
+		}
+	}
 	t.CreatedAt = a.now // as the update will stamp it
 	return a.put(t)
+}
+
+// moveReservation records that shared storage has followed its task to another node since the backup.
+func (a *adoption) moveReservation(volumeID, nodeID string) error {
+	v := a.draft.View()
+	p := v.PersistentVolume(volumeID)
+	if !isElsewhere(p, nodeID) {
+		return nil
+	}
+	next := binding.Released(p)
+	next.Location.NodeID = nodeID
+	next.Hostname = v.Hostname(nodeID)
+	for _, t := range tasksOnReservedNode(v, p) {
+		if err := a.giveUp(t); err != nil {
+			return err
+		}
+	}
+	a.changes = append(a.changes, state.Put(next))
+	return a.draft.Add([]state.Change{state.Put(new(*next))})
+}
+
+func isElsewhere(p *state.PersistentVolume, nodeID string) bool {
+	return p.Location.NodeID != "" && p.Location.NodeID != nodeID
+}
+
+func tasksOnReservedNode(v *state.View, p *state.PersistentVolume) []*state.Task {
+	return slices.DeleteFunc(slices.Collect(v.TasksOfVolume(p.ID)), func(t *state.Task) bool { return t.NodeID != p.Location.NodeID })
+}
+
+// mayMoveReservation reports whether a mount shows that p has left its node, which has reported no task on it.
+// With failover, the mount could be that of a node that was fenced.
+func mayMoveReservation(v *state.View, p *state.PersistentVolume, mounted assignment.Volume) bool {
+	hasFailover := mounted.Leased || v.FailoverOf(p) != nil
+	if p.Location.Driver.Local() || mounted.ReadOnly || hasFailover {
+		return false
+	}
+	isReported := func(t *state.Task) bool { return isNewer(v, t) || !awaitsTasks(v, t.NodeID) }
+	return !slices.ContainsFunc(tasksOnReservedNode(v, p), isReported)
 }
 
 // freeAddr reports whether t can keep an address. A task of the backup that has it must have ended since.
@@ -193,7 +237,7 @@ func adoptVolumes(v *state.View, t *state.Task, held []assignment.Volume) bool {
 		if p == nil {
 			continue
 		}
-		isHere := p.Location.NodeID == "" || p.Location.NodeID == t.NodeID
+		isHere := !isElsewhere(p, t.NodeID) || mayMoveReservation(v, p, mounted)
 		if !p.Live() || p.Location.ID != mounted.Location.ID || !isHere {
 			return false
 		}

@@ -127,3 +127,41 @@ func TestOnlyASessionOfThisEraEndsTheWaitForTasks(t *testing.T) {
 		t.Errorf("n1 is awaited: %t, n2: %t", awaitsTasks(v, "n1"), awaitsTasks(v, "n2"))
 	}
 }
+
+func TestSharedStorageFollowsAnAdoptedTask(t *testing.T) {
+	for name, c := range map[string]struct {
+		driver      volumespec.Driver
+		mount       assignment.Volume
+		isConfirmed bool // n2 has reported that it still runs its task
+		want        string
+	}{
+		"a disk":            {driver: volumespec.CSI, want: "n1 new"},
+		"a shared class":    {driver: volumespec.Shared, want: "n1 new"},
+		"a local volume":    {driver: volumespec.Directory, want: "n2 old2"},
+		"a reader":          {driver: volumespec.Shared, mount: assignment.Volume{ReadOnly: true}, want: "n2 old2"},
+		"with failover":     {driver: volumespec.CSI, mount: assignment.Volume{Leased: true}, want: "n2 old2"},
+		"with another user": {driver: volumespec.CSI, isConfirmed: true, want: "n2 old2"},
+	} {
+		store, task := restoredStore(), newerTask()
+		p, old := *store.View().PersistentVolume("v1"), *store.View().Task("old2")
+		p.Location.Driver = c.driver
+		p.Location.NodeID = "n2"
+		old.Volumes = []state.TaskVolume{{VolumeID: "v1", LocationID: "l1"}}
+		store.Put(&p, &old)
+		if c.isConfirmed {
+			store.Put(statetest.Node("n2"))
+		}
+		c.mount.Location.ID = "l1"
+		c.mount.Label = &volumerpc.Label{VolumeID: "v1"}
+		task.Volumes = []assignment.Volume{c.mount}
+		changes, err := planAdoptions(store.View(), []Opened{{NodeID: "n1", Held: &assignment.Held{Tasks: []assignment.HeldTask{task}}}}, time.Now())
+		v := apply(t, store, changes)
+		got := []string{v.PersistentVolume("v1").Location.NodeID}
+		for user := range v.TasksOfVolume("v1") {
+			got = append(got, user.ID)
+		}
+		if err != nil || strings.Join(got, " ") != c.want {
+			t.Errorf("%s: the volume's node and tasks are %q, %v, want %q", name, got, err, c.want)
+		}
+	}
+}

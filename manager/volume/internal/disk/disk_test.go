@@ -144,6 +144,16 @@ func TestDiskStaysOnRemovedNodeUntilDeclaredOff(t *testing.T) {
 	}
 }
 
+func TestRestoredAttachmentToARemovedNodeEnds(t *testing.T) {
+	w := newCloud(t)
+	w.start("b")
+	w.expect("create", "attach b", "mount b")
+	d := w.View().Disk("location")
+	w.Put(d.WithAttachment(newAttachment(w.View(), d, "a", "a")))
+	w.Apply(state.Delete(state.KindNode, "a"), state.Delete(state.KindNodeStorage, "a"))
+	w.expect("detach a", "mount b")
+}
+
 func TestFailedUnmountKeepsDiskAttached(t *testing.T) {
 	w := newCloud(t)
 	w.start("a")

@@ -164,8 +164,16 @@ func (s *subject) mayForce(a state.DiskAttachment) bool {
 	if s.isDeleting() {
 		return binding.Down(node)
 	}
-	isReserved := s.disk.IsExclusive() || a.NodeID == s.location.NodeID
+	isReserved := a.NodeID == s.location.NodeID || s.disk.IsExclusive() && !s.isInUseWhereReserved()
 	return node == nil && !isReserved
+}
+
+// isInUseWhereReserved reports whether the volume's node has the disk and runs tasks on it.
+// Another attachment of an exclusive disk is then only a record from a restored backup.
+func (s *subject) isInUseWhereReserved() bool {
+	nodeID := s.location.NodeID
+	_, isAttached := s.disk.AttachmentTo(nodeID)
+	return isAttached && s.isReachable(nodeID) && len(s.tasks[nodeID]) > 0 && !s.isAwaited[nodeID]
 }
 
 // beginAttachment records the intent to attach, with the driver's ID of the node.
