@@ -1,6 +1,7 @@
 package update
 
 import (
+	"slices"
 	"time"
 
 	"shoal/api/runspec"
@@ -59,15 +60,20 @@ func awaitedDisk(v *state.View, d *state.Disk, driver *state.Task) string {
 		return "waiting for a check of the mount of volume " + p.Name
 	}
 	for _, s := range binding.Services(v, p) {
-		if hasUnreadyTask(v, s, driver.CreatedAt) {
+		if hasUnreadyTask(v, s, p.ID, driver.CreatedAt) {
 			return "waiting for service " + s.Spec.Name + " to be ready on a new mount of volume " + p.Name
 		}
 	}
 	return ""
 }
 
-func hasUnreadyTask(v *state.View, s *state.Service, createdAfter time.Time) bool {
+// hasUnreadyTask ignores the replicas that have other volumes. A task that is not placed yet may still get this one.
+func hasUnreadyTask(v *state.View, s *state.Service, volumeID string, createdAfter time.Time) bool {
+	isVolume := func(tv state.TaskVolume) bool { return tv.VolumeID == volumeID }
 	for t := range v.TasksOfService(s.ID) {
+		if len(t.Volumes) > 0 && !slices.ContainsFunc(t.Volumes, isVolume) {
+			continue
+		}
 		isWanted := t.Desired <= taskstate.Complete && t.Status.State != taskstate.Complete
 		if isWanted && !t.Status.Available() && t.CreatedAt.After(createdAfter) {
 			return true
