@@ -123,11 +123,20 @@ func (a *Agent) mountDisk(ctx context.Context, p place, r volumerpc.DiskRequest)
 	}
 	if !m.IsComplete || !a.drivers.IsMounted(p.Location) {
 		if err := a.drivers.Mount(ctx, r); err != nil {
+			a.removeFailedMount(ctx, p, r)
 			return err
 		}
 		m.IsComplete = false
 	}
 	return a.confirmMount(ctx, p, m, r)
+}
+
+// removeFailedMount repeats an unmount that a driver has missed while it was starting. What is left would fail every new mount.
+func (a *Agent) removeFailedMount(ctx context.Context, p place, r volumerpc.DiskRequest) {
+	check := func() (bool, error) { return a.drivers.HasFailedMount(p.Location), nil }
+	if hasFailed, _ := probe(ctx, &a.probes, a.drivers.MountPoint(p.Location), check); hasFailed {
+		_ = a.unmountDisk(ctx, p, r) // the next attempt repeats this
+	}
 }
 
 // confirmMount lets the tasks of a request start on a mount that works.

@@ -33,6 +33,16 @@ func (d *Drivers) IsMounted(l volumespec.Location) bool {
 	return d.cfg.Host.IsMountPoint(d.MountPoint(l))
 }
 
+// HasFailedMount reports whether a mount of a location can no longer be accessed, as after the end of a FUSE process.
+func (d *Drivers) HasFailedMount(l volumespec.Location) bool {
+	for _, dir := range []string{d.stagingPoint(l), d.MountPoint(l)} {
+		if _, err := os.Stat(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return true
+		}
+	}
+	return false
+}
+
 // Mount stages and publishes a disk.
 func (d *Drivers) Mount(ctx context.Context, r volumerpc.DiskRequest) error {
 	err := d.with(ctx, r, runspec.CSINode, func(c client) error {

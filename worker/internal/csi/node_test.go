@@ -77,3 +77,15 @@ func TestUnmountIgnoresErrorsOnlyWithoutAMount(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnInaccessibleMountHasFailed(t *testing.T) {
+	var r volumerpc.DiskRequest
+	d := serve(t, forgetful{}, func(*grpc.Server) {}, runspec.CSINode)
+	if err := os.MkdirAll(d.MountPoint(r.Location), 0o700); err != nil || d.HasFailedMount(r.Location) {
+		t.Fatalf("a directory or a missing one counts as failed: %v", err)
+	}
+	// Like the mount of a FUSE process that has ended, a link to itself exists and cannot be accessed.
+	if err := os.Symlink("stage", d.stagingPoint(r.Location)); err != nil || !d.HasFailedMount(r.Location) {
+		t.Errorf("an inaccessible one does not count as failed: %v", err)
+	}
+}
