@@ -59,3 +59,23 @@ func TestExportHasTheStacksClaims(t *testing.T) {
 		}
 	}
 }
+
+func TestDeployFailsIfItsDiskDoesNotGrow(t *testing.T) {
+	for owner, want := range map[string]int{"shop": 1, "other": 0} {
+		claim := volumespec.ClaimStatus{
+			Claim:   volumespec.Claim{Name: "data", Labels: map[string]string{stackspec.Label: owner}},
+			Volumes: []volumespec.Volume{{Ref: "data", Disk: &volumespec.DiskStatus{Resizing: true, ResizeError: "over quota"}}},
+		}
+		f := newCluster(t)
+		f.canned = map[string][]any{
+			"POST /shoal/v1/stacks/shop":       {stackspec.Plan{Revision: 1, Changed: true, Actions: []stackspec.Action{{Kind: "claim", Action: stackspec.Update}}}},
+			"GET /shoal/v1/stacks/shop":        {stackspec.Stack{Name: "shop", Revision: 1, Phase: stackspec.Deployed}},
+			"GET /shoal/v1/volume-claims":      {[]volumespec.ClaimStatus{claim}},
+			"GET /shoal/v1/volume-claims/data": {claim},
+		}
+		_, stderr, code := f.run(t, "stack", "deploy", "-c", volumeFile(t, "{x-claim: {size: 1G}}"), "shop")
+		if code != want || strings.Count(stderr, "has not grown: over quota") != want {
+			t.Errorf("a disk of stack %s: exit %d, stderr %q", owner, code, stderr)
+		}
+	}
+}

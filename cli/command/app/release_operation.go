@@ -18,6 +18,7 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/command/stack"
 	"shoal/cli/format"
+	"shoal/cli/internal/resize"
 	"shoal/cli/internal/served"
 	"shoal/cli/progress"
 )
@@ -243,6 +244,9 @@ func (o *operation) finish(ctx context.Context, hideNotes bool) error {
 		return o.printStarted()
 	}
 	failure := o.wait(ctx)
+	if failure == nil {
+		failure = resize.AwaitStack(ctx, s, o.release.api, o.release.Name, o.flags.options.Timeout)
+	}
 	if failure != nil && (!o.flags.output.structured() || !o.Operation.Done()) {
 		return failure
 	}

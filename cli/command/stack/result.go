@@ -3,12 +3,14 @@ package stack
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/internal/resize"
 	"shoal/cli/internal/served"
 	"shoal/cli/progress"
 )
@@ -37,6 +39,10 @@ func finish(ctx context.Context, s *command.Shell, api *client.Client, w progres
 		err = waitStack(ctx, s, api, w, name, plan.Revision, began)
 	} else {
 		err = unchanged(ctx, s, api, w, name)
+	}
+	hasClaims := slices.ContainsFunc(plan.Actions, func(a stackspec.Action) bool { return a.Kind == "claim" })
+	if err == nil && hasClaims && !w.Detach {
+		err = resize.AwaitStack(ctx, s, api, name, w.Timeout)
 	}
 	if err != nil {
 		r.Error = err.Error()

@@ -14,6 +14,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/internal/resize"
 	"shoal/cli/progress"
 )
 
@@ -87,7 +88,7 @@ func update(s *command.Shell) *command.Command {
 			if err != nil || !f.Changed("size") {
 				return err
 			}
-			return awaitDisks(ctx, s, api, ref)
+			return resize.Await(ctx, s, api, ref)
 		}),
 	}
 }

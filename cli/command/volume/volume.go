@@ -10,6 +10,7 @@ import (
 	"shoal/api/client"
 	"shoal/api/volumespec"
 	"shoal/cli/command"
+	"shoal/cli/internal/resize"
 	"shoal/cli/option"
 )
 
@@ -21,7 +22,7 @@ func Command(s *command.Shell) *command.Command {
 			"and NAME@NODE if several nodes have a volume with that name.",
 		Commands: []*command.Command{
 			backup(s), listBackups(s), claimCommand(s), classCommand(s), create(s), listFiles(s), inspect(s), list(s), move(s), operationCommand(s),
-			promote(s), rebind(s), register(s), repositoryCommand(s), resize(s), restore(s), restoreLost(s), remove(s), settings(s),
+			promote(s), rebind(s), register(s), repositoryCommand(s), resizeCommand(s), restore(s), restoreLost(s), remove(s), settings(s),
 			snapshotCommand(s), undelete(s), update(s), verify(s),
 		},
 	}
@@ -68,7 +69,7 @@ func undelete(s *command.Shell) *command.Command {
 	}
 }
 
-func resize(s *command.Shell) *command.Command {
+func resizeCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "resize", Operands: "VOLUME SIZE", Short: "Grow a volume without restarting its tasks",
 		Long: "SIZE is the new total in binary units, such as 40G. Volumes cannot shrink.\n" +
@@ -83,7 +84,7 @@ func resize(s *command.Shell) *command.Command {
 				if err := api.ResizeVolume(ctx, ref, size); err != nil {
 					return err
 				}
-				return awaitDisks(ctx, s, api, ref)
+				return resize.Await(ctx, s, api, ref)
 			})(ctx, args[:1])
 		},
 	}

@@ -64,7 +64,7 @@ func (p *StackPlan) claim(spec volumespec.Claim) (action string, err error) {
 		return "", err
 	}
 	spec.Availability = old.Spec.Availability // set by operators, not by files
-	if spec.Size != 0 && spec.Size < old.Spec.Size && len(p.view().VolumesOfClaim(spec.Name)) > 0 {
+	if spec.Size != 0 && spec.Size < old.Spec.Size && !mayLowerSize(p.view(), old, spec.Size) {
 		// It was resized, or grown by a deploy that failed. The earlier files must still apply.
 		spec.Size = old.Spec.Size
 		p.Out.Warnings = append(p.Out.Warnings, fmt.Sprintf("volume %s cannot shrink and stays at %s", spec.Name, units.BytesSize(float64(spec.Size))))
@@ -88,6 +88,25 @@ func (p *StackPlan) claim(spec volumespec.Claim) (action string, err error) {
 		action = stackspec.Keep
 	}
 	return action, p.recordDeclared(merged.declared)
+}
+
+// mayLowerSize reports whether a claim has no volume yet, or has a size that a CSI driver has refused and that can be withdrawn.
+func mayLowerSize(v *state.View, claim *state.VolumeClaim, size int64) bool {
+	volumes := v.VolumesOfClaim(claim.Spec.Name)
+	isRefused := func(p *state.PersistentVolume) bool {
+		d := query.Deref(v.Disk(p.Location.ID))
+		if d.Handle == "" {
+			return d.Error != ""
+		}
+		return d.ResizeError != "" && d.ResizeBytes == p.Location.Size
+	}
+	if !slices.ContainsFunc(volumes, isRefused) {
+		return len(volumes) == 0
+	}
+	lowered := claim.Spec
+	lowered.Size = size
+	_, err := control.PlanClaimUpdate(v, claim, lowered)
+	return err == nil
 }
 
 func (p *StackPlan) createClaim(spec volumespec.Claim) (action string, err error) {

@@ -1,12 +1,17 @@
-package volume
+// Package resize waits for CSI drivers to grow disks.
+package resize
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/containerd/errdefs"
 
 	"shoal/api/client"
+	"shoal/api/stackspec"
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/cli/command"
@@ -18,8 +23,31 @@ import (
 // resizeTimeout allows for a call that is under way, and for those that grow a disk and its file system.
 const resizeTimeout = 3 * volumerpc.DriverTimeout
 
-// awaitDisks waits until the CSI disks of a claim or a volume have their size.
-func awaitDisks(ctx context.Context, s *command.Shell, api *client.Client, ref string) error {
+// Await waits until the CSI disks of a claim or a volume have their size.
+func Await(ctx context.Context, s *command.Shell, api *client.Client, ref string) error {
+	return await(ctx, s, api, ref, resizeTimeout)
+}
+
+// AwaitStack is Await for the claims of a stack that has converged. The timeout may be 0 for the default.
+func AwaitStack(ctx context.Context, s *command.Shell, api *client.Client, stack string, timeout time.Duration) error {
+	claims, _ := api.ListClaims(ctx) // older managers have none, and "shoal problems" reports a refusal too
+	for _, claim := range claims {
+		if claim.Labels[stackspec.Label] != stack || !slices.ContainsFunc(claim.Volumes, isTooSmall) {
+			continue
+		}
+		fmt.Fprintf(s.Err, "waiting for volume %s to grow\n", claim.Name)
+		if err := await(ctx, s, api, claim.Name, cmp.Or(timeout, resizeTimeout)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func isTooSmall(v volumespec.Volume) bool {
+	return v.Disk != nil && (v.Disk.Resizing || v.Disk.ResizeError != "")
+}
+
+func await(ctx context.Context, s *command.Shell, api *client.Client, ref string, timeout time.Duration) error {
 	look := func(ctx context.Context) (progress.Outcome, error) {
 		volumes, err := volumesOf(ctx, api, ref)
 		outcome, warnings := judgeResize(volumes)
@@ -29,7 +57,7 @@ func awaitDisks(ctx context.Context, s *command.Shell, api *client.Client, ref s
 		return outcome, err
 	}
 	unfinished := fmt.Errorf("the resize continues in the background; see 'shoal volume inspect %s'", ref)
-	return progress.Watch(ctx, resizeTimeout, format.Silent{}, look, progress.Abandoned(ctx, unfinished))
+	return progress.Watch(ctx, timeout, format.Silent{}, look, progress.Abandoned(ctx, unfinished))
 }
 
 func volumesOf(ctx context.Context, api *client.Client, ref string) ([]volumespec.Volume, error) {
