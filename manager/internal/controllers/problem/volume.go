@@ -156,7 +156,7 @@ func emptyBackup(v *state.View, s query.BackupSubject) []condition {
 // shrunkBackup finds a volume that may have been wiped. A drill cannot, because a database that was initialized again starts.
 func shrunkBackup(v *state.View, s query.BackupSubject) []condition {
 	r := s.Record
-	if s.Volume == nil || r.LargerID == "" {
+	if s.Volume == nil || r.LargerID == "" || isRestoredSince(v, s.Volume, r.Last.TakenAt) {
 		return nil
 	}
 	c := ofVolume(v, s.Volume, "shrunk-backup/"+s.Name)
@@ -168,6 +168,18 @@ func shrunkBackup(v *state.View, s query.BackupSubject) []condition {
 		units.BytesSize(float64(r.Last.Bytes)), r.LargerID, units.BytesSize(float64(r.LargerBytes)))
 	c.fix = fmt.Sprintf(`if that is intended, run "shoal volume backup %s"; if not, "shoal volume restore %[1]s --backup %s"`, c.object.Name, r.LargerID)
 	return []condition{c}
+}
+
+// isRestoredSince reports whether a restore has replaced the data that a volume had at a time with older data.
+// The next backup shows whether that has brought it back. Until then, a second restore would only lose writes.
+func isRestoredSince(v *state.View, p *state.PersistentVolume, at time.Time) bool {
+	for op := range v.OperationsOfVolume(p.ID) {
+		hasRestored := op.Type == "restore" && op.Done && op.Error == ""
+		if hasRestored && op.CreatedAt.After(at) && op.TakenAt.Before(at.Truncate(time.Second)) {
+			return true
+		}
+	}
+	return false
 }
 
 // ineffectiveDrill finds a schedule whose drills check nothing, because none has ever passed.

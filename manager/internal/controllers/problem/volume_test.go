@@ -46,7 +46,7 @@ func volumeScenarios() []scenario {
 	drills := volumespec.Claim{Backup: new(*backups.Backup)}
 	drills.Backup.VerifyStart = true
 	failover := volumespec.Claim{Failover: &volumespec.Failover{}}
-	return append(snapshotScenarios(), bypassedScenario(), pauseScenario(), slowHostScenario(),
+	return append(snapshotScenarios(), bypassedScenario(), pauseScenario(), slowHostScenario(), restoredBackupScenario(backups),
 		volumeScenario(scenario{name: "lost", kind: notify.VolumeUnavailable, check: "volumes"},
 			volumespec.Claim{}, func(p *state.PersistentVolume) { p.SetPhase(volumespec.Lost, "its data is missing") }),
 		volumeScenario(scenario{name: "full", kind: notify.DiskFull, check: "volumes", delay: 2 * time.Minute},
@@ -184,4 +184,22 @@ func TestAServiceWhoseDataIsOnALostHostLeadsToTheRestore(t *testing.T) {
 			t.Errorf("after the host has joined again: %+v", c.list(c.leader, nil))
 		}
 	})
+}
+
+// restoredBackupScenario repairs a shrunk backup as its problem advises, after operations that do not repair it.
+func restoredBackupScenario(claim volumespec.Claim) scenario {
+	finished := func(id, kind, failure string) *state.VolumeOperation {
+		return &state.VolumeOperation{ID: id, Type: kind, Done: true, Error: failure, Parts: []state.VolumePart{{VolumeID: "v1"}}}
+	}
+	return scenario{
+		name: "shrunk backup, restored", kind: notify.BackupFailed, check: "backups", audience: "shop", needsLevel4: true,
+		raise: func(c *cluster) {
+			c.putVolume(claim, func(p *state.PersistentVolume) {
+				p.Backups.Last = volumespec.Backup{ID: "b2", TakenAt: time.Now().Add(-time.Minute), Bytes: 1 << 20}
+				p.Backups.LargerID = "b1"
+			})
+			c.Put(finished("o1", "restore", "no space"), finished("o2", "file-restore", ""))
+		},
+		repair: func(c *cluster) { c.Put(finished("o3", "restore", "")) },
+	}
 }
