@@ -15,6 +15,7 @@ import (
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
+	"shoal/manager/binding"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -195,6 +196,9 @@ func (pl *Planner) RestoreFiles(ref string, s FileSource) (*state.VolumeOperatio
 	op := &state.VolumeOperation{Type: typeFiles, Path: s.path, Repository: s.repository, BackupID: s.backupID, TakenAt: s.takenAt}
 	if s.snapshot != nil {
 		op.Snapshot = s.snapshot.Name
+		if pl.canAttachTo(p, s.nodeID) {
+			l.NodeID = s.nodeID
+		}
 		if isElsewhere := s.snapshot.Location.Driver.Local() && s.nodeID != l.NodeID; isElsewhere {
 			return nil, apierr.Conflict(`snapshot %s is on node %s, and volume %s is now on %s: add --download DIRECTORY, and copy the files in with "shoal cp"`,
 				op.Snapshot, query.HostnameOf(pl.v, s.nodeID), pl.ref(p), query.HostnameOf(pl.v, l.NodeID))
@@ -202,6 +206,13 @@ func (pl *Planner) RestoreFiles(ref string, s FileSource) (*state.VolumeOperatio
 	}
 	op.Parts = []state.VolumePart{{VolumeID: p.ID, Ref: pl.ref(p), LocationID: l.ID, From: l}}
 	return pl.start(op), nil
+}
+
+// canAttachTo reports whether a volume is a disk that is not in use, and that a node can get.
+func (pl *Planner) canAttachTo(p *state.PersistentVolume, nodeID string) bool {
+	isIdleDisk := p.Location.Traits().Attachable && p.Location.NodeID == "" && !pl.v.VolumeHasTasks(p)
+	n := pl.v.Node(nodeID)
+	return isIdleDisk && n != nil && binding.CanReach(pl.v, p, n) == nil
 }
 
 // restoreFiles is the only step of a file restore.

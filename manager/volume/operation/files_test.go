@@ -105,6 +105,32 @@ func TestFileRestore(t *testing.T) {
 	}
 }
 
+func TestFileRestoreTakesADetachedDiskToItsSnapshot(t *testing.T) {
+	withSets(t, func(w *world) {
+		storage := volumespec.Storage{Driver: volumespec.CSI, Plugin: "cloud"}
+		w.Put(&state.VolumeClass{Spec: volumespec.Class{Name: "cloud", Storage: storage}})
+		w.addVolume("db", func(p *state.PersistentVolume, _ *volumespec.Claim) {
+			p.Class = "cloud"
+			p.Location.Storage = storage
+			p.Location.NodeID = ""
+		})
+		nodes := []string{"a", "b"}
+		for _, nodeID := range nodes {
+			node := *w.View().NodeStorage(nodeID)
+			node.Plugins = map[string]volumespec.PluginStatus{"cloud": {Node: &volumespec.NodePlugin{Handle: nodeID}}}
+			w.Put(&node)
+		}
+		for _, nodeID := range nodes {
+			snapshot := &state.VolumeSnapshot{Name: "monday"}
+			snapshot.Location.Driver = volumespec.Directory
+			op, err := (&Planner{v: w.View()}).RestoreFiles("db", FileSource{path: "f", nodeID: nodeID, snapshot: snapshot})
+			if err != nil || op.Parts[0].From.NodeID != nodeID {
+				t.Errorf("with the snapshot on %s: %+v, %v", nodeID, op, err)
+			}
+		}
+	})
+}
+
 func TestFileRestoreNeedsTheFeatureLevel(t *testing.T) {
 	withRepository(t, func(w *world) {
 		w.addVolume("db")
