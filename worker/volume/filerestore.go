@@ -63,7 +63,8 @@ func (a *Agent) withTree(ctx context.Context, r volumerpc.FilesRequest, use func
 }
 
 func errNoFile(name string) error {
-	return notFound(`it has no file or directory %q; paths start at the root of the volume, see "shoal volume files --help"`, name)
+	return notFound(`it has no file or directory %q; paths start at the root of the volume, `+
+		`and an earlier backup or snapshot may still have it; see "shoal volume files --help"`, name)
 }
 
 // ListFiles implements volumerpc.FileAgent.

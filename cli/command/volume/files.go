@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,7 +67,7 @@ func printFiles(s *command.Shell, l *command.ListFlags, list volumespec.FileList
 	rows := make([]fileRow, 0, len(list.Files))
 	for _, f := range list.Files {
 		row := fileRow{
-			Mode: f.Mode.String(), Owner: fmt.Sprintf("%d:%d", f.UID, f.GID), Modified: f.ModTime.UTC().Format(time.RFC3339),
+			Mode: modeText(f.Mode), Owner: fmt.Sprintf("%d:%d", f.UID, f.GID), Modified: f.ModTime.UTC().Format(time.RFC3339),
 			Path: plain.Line(f.Path, 0), // anyone who can upload a file may have chosen its name
 		}
 		if f.Mode.IsRegular() {
@@ -79,6 +80,25 @@ func printFiles(s *command.Shell, l *command.ListFlags, list volumespec.FileList
 		Headers: map[string]string{"Mode": "MODE", "Owner": "OWNER", "Size": "SIZE", "Modified": "MODIFIED", "Path": "PATH"},
 	}
 	return format.Write(s.Out, table, l.Format, l.Quiet, rows)
+}
+
+// modeText formats a mode as ls does. Its String method has other letters, and more of them.
+func modeText(mode os.FileMode) string {
+	kinds := map[os.FileMode]byte{
+		os.ModeDir: 'd', os.ModeSymlink: 'l', os.ModeNamedPipe: 'p', os.ModeSocket: 's', os.ModeDevice: 'b', os.ModeDevice | os.ModeCharDevice: 'c',
+	}
+	text := []byte(mode.Perm().String())
+	text[0] = cmp.Or(kinds[mode.Type()], '-')
+	for i, bit := range []os.FileMode{os.ModeSetuid, os.ModeSetgid, os.ModeSticky} {
+		switch execute := &text[3*i+3]; {
+		case mode&bit == 0:
+		case *execute == 'x':
+			*execute = "sst"[i]
+		default:
+			*execute = "SST"[i]
+		}
+	}
+	return string(text)
 }
 
 // restoreFunc returns the request that restores a whole volume.
