@@ -237,12 +237,15 @@ func (c *cluster) expectInterrupted(args []string) {
 	})
 }
 
-// followProblems releases the disks of removed nodes, whose hosts must be off or have joined again.
+// followProblems deploys a missing driver, and releases the disks of removed nodes, whose hosts must be off or have joined again.
 func (c *cluster) followProblems() {
 	problems, _ := c.api.Problems(c.ctx) // there are none without a leader
 	for _, p := range problems {
 		if command, _, found := strings.Cut(p.Fix, " --node-off #"); found {
 			c.shoal(strings.TrimPrefix(command, "shoal ") + " --node-off")
+		}
+		if p.Fix == "deploy CSI driver cloud again" {
+			c.addDriver()
 		}
 	}
 }

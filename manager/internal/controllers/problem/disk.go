@@ -18,6 +18,11 @@ func stuckDisks(f facts) (found []condition) {
 		c := ofVolume(f.view, p, "disk/"+d.LocationID)
 		c.summary = "volume " + c.object.Name + " cannot be resized"
 		c.cause = d.ResizeError
+		isUnused := !f.view.VolumeHasTasks(p) && p.Operation == ""
+		if isUnused && len(d.Attachments) > 0 && c.cause == "" {
+			c.summary = "the disk of volume " + c.object.Name + " cannot be detached from node " + d.Attachments[0].Hostname
+			c.cause = d.Attachments[0].Error
+		}
 		if !p.Live() {
 			c.summary = "the disk of the removed volume " + p.Name + " cannot be released, and may still be billed"
 			c.cause = query.DiskError(f.view, p.Location)
