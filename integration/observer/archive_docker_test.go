@@ -180,7 +180,7 @@ func (r *replicated) handOver(t testing.TB, primary *lab.Host) {
 	t.Helper()
 	candidate, err := r.onServer(t, harness.Others(r.Hosts(), primary)[0], "uname", "-n")
 	harness.Must(t, err)
-	// Patroni's first request to a standby can use a connection to its former task, and then refuses it.
+	// Patroni refuses a standby that takes two seconds to respond.
 	harness.WaitFor(t, "a hand-over to "+candidate, func() (string, bool) {
 		out, err := r.onServer(t, primary, "patronictl", "switchover", "--force", "--candidate", candidate)
 		harness.Must(t, err)

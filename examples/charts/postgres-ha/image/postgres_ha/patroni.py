@@ -22,8 +22,11 @@ SETTINGS_FILE = RUN / "patroni.json"
 URL = "http://127.0.0.1:8008"
 
 # Patroni logs a line in each loop. It resets the setting log.loggers when a server restarts, but leaves a filter alone.
+# It also keeps the address of another server for ten minutes, in which it could not reach that server's next task.
 PROGRAM = """
-import logging, patroni.__main__
+import functools, logging, patroni.__main__, patroni.dcs.etcd
+resolver = patroni.dcs.etcd.DnsCachingResolver
+resolver.__init__ = functools.partialmethod(resolver.__init__, cache_time=1)
 patroni.__main__.logger.addFilter(lambda record: record.levelno >= logging.WARNING)
 patroni.__main__.main()
 """
@@ -212,7 +215,7 @@ def hand_over(refuse_clients: Callable[[], None], slots: dict[str, int]) -> None
     with cursor() as database:
         database.execute("CHECKPOINT")  # shortens the one during which no server accepts writes
     refuse_clients()
-    # Patroni's first request to a standby can use a connection to its former task, and then refuses it.
+    # Patroni refuses a standby that takes two seconds to respond.
     for candidate in sorted(2 * standbys, key=lambda name: (slots.get(name, 0), ordinal(name)), reverse=True):
         try:
             logging.info("%s", post("switchover", {"leader": own_name(), "candidate": candidate}, timeout=120))
