@@ -12,6 +12,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/client"
 	"shoal/cli"
 	"shoal/integration/harness"
 	"shoal/worker/engine"
@@ -81,12 +82,7 @@ func TestARestoreReplacesNewerTasksOneAtATime(t *testing.T) {
 	t.Parallel()
 	c := form(t, 1, 2)
 	manager := c.machines[0]
-	must := func(line string) {
-		t.Helper()
-		if out, code := manager.shoal(strings.Fields(line)...); code != 0 {
-			t.Fatalf("%s: %d, %s", line, code, out)
-		}
-	}
+	must := manager.mustRun
 	const create = "service create --no-resolve-image --replicas 3 --update-monitor 10ms -e VERSION=old --name "
 	must(create + "web web:1")
 	must(create + "same web:1")
@@ -94,16 +90,7 @@ func TestARestoreReplacesNewerTasksOneAtATime(t *testing.T) {
 	must("service update --env-add VERSION=new web")
 	must("service update --env-add VERSION=new same")
 	must("service update --env-add VERSION=old same")
-	running := func(service string) (ids []string) {
-		for _, m := range c.machines {
-			for _, container := range m.running() {
-				if container.Labels["com.docker.swarm.service.name"] == service {
-					ids = append(ids, container.ID)
-				}
-			}
-		}
-		return ids
-	}
+	running := c.containersOf
 	web, same := running("web"), running("same")
 
 	must("restore --key-file " + keyFile + " " + file)
@@ -120,6 +107,91 @@ func TestARestoreReplacesNewerTasksOneAtATime(t *testing.T) {
 	if now := running("same"); !slices.Equal(slices.Sorted(slices.Values(now)), slices.Sorted(slices.Values(same))) {
 		t.Errorf("the tasks that have the restored spec were replaced: %q, now %q", same, now)
 	}
+}
+
+// The backup has two sets of tasks, and the update has ended since.
+func TestARestoreDuringACanaryOrBlueGreenUpdate(t *testing.T) {
+	t.Parallel()
+	const (
+		canary    = "--update-canary 25%,manual,hold=1s"
+		blueGreen = "--update-blue-green manual,retain=10ms"
+		retaining = "--update-blue-green auto,retain=1h"
+		promote   = "service promote --full web"
+	)
+	for name, row := range map[string]struct {
+		strategy string
+		since    []string
+		want     string // the versions at the backup
+	}{
+		"promoted canary":       {canary, []string{promote}, "1 1 1 2"},
+		"promoted blue-green":   {blueGreen, []string{promote}, "1 1 1 2 2 2"},
+		"aborted after switch":  {retaining, []string{"service abort web"}, "1 1 1 2 2 2"},
+		"another version since": {blueGreen, []string{promote, "service update --update-blue-green none --container-label-add version=3 web"}, "1 1 1 2 2 2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := form(t, 1, 1)
+			manager := c.machines[0]
+			manager.mustRun("service create --no-resolve-image --replicas 3 --update-monitor 10ms --container-label version=1 --name web " + row.strategy + " web:1")
+			manager.mustRun("service update --detach --container-label-add version=2 web")
+			typed, err := client.New(client.Config{Host: "unix://" + manager.socket()})
+			harness.Must(t, err)
+			defer typed.Close()
+			harness.WaitFor(t, "the update to wait", func() (string, bool) {
+				s, _, err := typed.InspectService(t.Context(), "web", swarm.ServiceInspectOptions{})
+				isWaiting := err == nil && s.Rollout.TwoSets() && (s.Rollout.NeedsPromotion() || !s.Rollout.Pending())
+				return fmt.Sprint(s.Rollout, err), isWaiting
+			})
+			file, keyFile := c.backup(manager)
+			for _, line := range row.since {
+				manager.mustRun(line)
+			}
+			harness.WaitFor(t, "one set of tasks", func() (string, bool) { return c.versionsOf("web"), len(c.containersOf("web")) == 3 })
+
+			manager.mustRun("restore --key-file " + keyFile + " " + file)
+			harness.WaitFor(t, "the sets of the backup", func() (string, bool) {
+				if running := c.containersOf("web"); len(running) < 2 {
+					t.Fatalf("only %d of 3 tasks are running", len(running))
+				}
+				versions := c.versionsOf("web")
+				return versions, versions == row.want
+			})
+		})
+	}
+}
+
+func (m *machine) mustRun(line string) {
+	m.t.Helper()
+	if out, code := m.shoal(strings.Fields(line)...); code != 0 {
+		m.t.Fatalf("%s: %d, %s", line, code, out)
+	}
+}
+
+// containersOf returns the IDs of the running containers of a service.
+func (c *cluster) containersOf(service string) (ids []string) {
+	for _, container := range c.runningOf(service) {
+		ids = append(ids, container.ID)
+	}
+	return ids
+}
+
+// versionsOf returns the sorted values of their label "version".
+func (c *cluster) versionsOf(service string) string {
+	var versions []string
+	for _, container := range c.runningOf(service) {
+		versions = append(versions, container.Labels["version"])
+	}
+	slices.Sort(versions)
+	return strings.Join(versions, " ")
+}
+
+func (c *cluster) runningOf(service string) (containers []engine.Container) {
+	for _, m := range c.machines {
+		containers = append(containers, m.running()...)
+	}
+	return slices.DeleteFunc(containers, func(container engine.Container) bool {
+		return container.Labels["com.docker.swarm.service.name"] != service
+	})
 }
 
 // backup saves the state and its key.

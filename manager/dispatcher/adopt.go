@@ -60,10 +60,13 @@ func awaitsTasks(v *state.View, nodeID string) bool {
 	return n != nil && n.AwaitsTasks
 }
 
-func (a *adoption) put(t *state.Task) error {
-	a.changes = append(a.changes, state.Put(t))
-	return a.draft.Add([]state.Change{state.Put(new(*t))})
+// put takes two copies of an object, because the draft stamps its own.
+func (a *adoption) put(stored, drafted state.Object) error {
+	a.changes = append(a.changes, state.Put(stored))
+	return a.draft.Add([]state.Change{state.Put(drafted)})
 }
+
+func (a *adoption) putTask(t state.Task) error { return a.put(&t, new(t)) }
 
 func (a *adoption) takeReport(nodeID string, held []assignment.HeldTask) error {
 	isHeld := map[string]bool{}
@@ -85,6 +88,11 @@ func (a *adoption) takeReport(nodeID string, held []assignment.HeldTask) error {
 			return err
 		}
 	}
+	for _, t := range slices.Collect(a.draft.View().TasksOfNode(nodeID)) {
+		if err := a.activateSurvivor(t.ServiceID, t.Slot); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -94,12 +102,12 @@ func (a *adoption) giveUp(t *state.Task) error {
 	next.Status.State = taskstate.Shutdown
 	next.Status.At = a.now
 	next.Status.Message = messageNotHeld
-	return a.put(&next)
+	return a.putTask(next)
 }
 
 // isAdopting reports whether a rolling update can replace the tasks of s, which may be nil.
 func isAdopting(s *state.Service) bool {
-	return s != nil && s.OneOff == nil && !converge.IsJob(&s.Spec) && !s.Rollout.TwoSets()
+	return s != nil && s.OneOff == nil && !converge.IsJob(&s.Spec)
 }
 
 func (a *adoption) adopt(nodeID string, h assignment.HeldTask) error {
@@ -120,7 +128,7 @@ func (a *adoption) adopt(nodeID string, h assignment.HeldTask) error {
 		}
 	}
 	t.CreatedAt = a.now // as the update will stamp it
-	return a.put(t)
+	return a.putTask(*t)
 }
 
 // moveReservation records that shared storage has followed its task to another node since the backup.
@@ -138,8 +146,7 @@ func (a *adoption) moveReservation(volumeID, nodeID string) error {
 			return err
 		}
 	}
-	a.changes = append(a.changes, state.Put(next))
-	return a.draft.Add([]state.Change{state.Put(new(*next))})
+	return a.put(next, new(*next))
 }
 
 func isElsewhere(p *state.PersistentVolume, nodeID string) bool {
@@ -189,15 +196,15 @@ func adoptedTask(v *state.View, nodeID string, h assignment.HeldTask) *state.Tas
 		return nil
 	}
 	t := &state.Task{
-		ID: h.ID, ServiceID: s.ID, Revision: s.Revision, Slot: h.Slot, NodeID: nodeID, Desired: taskstate.Running,
+		ID: h.ID, ServiceID: s.ID, Slot: h.Slot, NodeID: nodeID, Desired: taskstate.Running,
 		GenericResources: h.GenericResources, UsedBinds: h.UsedBinds, Networks: adoptedNetworks(v, h.Networks),
 	}
-	revision := v.Revision(s.ID, s.Revision)
+	t.Revision, t.Outdated = revisionWithSum(v, s, h.SpecSum)
+	revision := v.Revision(s.ID, t.Revision)
 	hasValidSlot := t.Slot >= 0 && (t.Slot == 0) == (s.Spec.Mode.Global != nil)
 	if revision == nil || !hasValidSlot || isReplaced(v, t) || !adoptVolumes(v, t, h.Volumes) {
 		return nil
 	}
-	t.Outdated = h.SpecSum != new(specOf(revision.Effective(), false)).Sum()
 	status := clipped(h.Status)
 	status.At = status.At.UTC().Round(0)
 	noteRunning(v, t, status)
@@ -207,9 +214,11 @@ func adoptedTask(v *state.View, nodeID string, h assignment.HeldTask) *state.Tas
 
 // isReplaced reports whether the slot of t has got another task since the restore, because its node has come late.
 func isReplaced(v *state.View, t *state.Task) bool {
+	s := v.Service(t.ServiceID)
 	for other := range v.TasksOfSlot(t.ServiceID, t.Slot) {
 		isInSlot := t.Slot != 0 || other.NodeID == t.NodeID
-		if isInSlot && other.Desired < taskstate.Shutdown && isNewer(v, other) {
+		isInSet := s.RoleOf(other) == s.RoleOf(t)
+		if isInSlot && isInSet && other.Desired < taskstate.Shutdown && isNewer(v, other) {
 			return true
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/api/assignment"
+	"shoal/api/rollout"
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
@@ -102,6 +103,56 @@ func TestWhichTasksAreAdopted(t *testing.T) {
 				t.Errorf("got %q, %v, want %q", got, err, c.want)
 			}
 		})
+	}
+}
+
+// The backup has a canary in slot 1 on n1. The test checks who has the traffic of that slot once n1 has reported.
+func TestAdoptionKeepsTheTrafficOfACanary(t *testing.T) {
+	for name, c := range map[string]struct {
+		held map[string]uint64 // revisions by task; 3 is not in the backup
+		want string
+	}{
+		"nothing has changed":        {map[string]uint64{"old1": 1, "canary": 2}, "old1"},
+		"the canary has restarted":   {map[string]uint64{"old1": 1, "new": 2}, "old1"},
+		"the old task has restarted": {map[string]uint64{"new": 1, "canary": 2}, "new"},
+		"it was promoted":            {map[string]uint64{"canary": 2}, "canary:outdated"},
+		"and has restarted":          {map[string]uint64{"new": 2}, "new:outdated"},
+		"a later version runs":       {map[string]uint64{"new": 3}, "new:outdated"},
+	} {
+		store := restoredStore()
+		s, second := *store.View().Service("web"), *store.View().Revision("web", 1)
+		s.Revision = 2
+		s.PreviousRevision = 1
+		s.Rollout = &rollout.Status{Phase: rollout.Waiting, Revision: 2}
+		second.Number = 2
+		second.Spec.TaskTemplate.ForceUpdate++
+		store.Put(&s, &second, statetest.Task("canary", "web", 1, "n1", statetest.Observed(taskstate.Running), func(t *state.Task) { t.Revision = 2 }))
+		cluster := *store.View().Cluster()
+		cluster.RestoredAt = store.View().Task("canary").CreatedAt.Add(time.Nanosecond)
+		store.Put(&cluster)
+		var held assignment.Held
+		for id, number := range c.held {
+			task := newerTask()
+			task.ID = id
+			if r := store.View().Revision("web", number); r != nil {
+				task.SpecSum = new(specOf(r, false)).Sum()
+			}
+			held.Tasks = append(held.Tasks, task)
+		}
+		changes, err := planAdoptions(store.View(), []Opened{{NodeID: "n1", Held: &held}}, time.Now())
+		var got []string
+		for task := range apply(t, store, changes).TasksOfSlot("web", 1) {
+			switch {
+			case task.Status.State != taskstate.Running || s.RoleOf(task) != rollout.Active:
+			case task.Outdated:
+				got = append(got, task.ID+":outdated")
+			default:
+				got = append(got, task.ID)
+			}
+		}
+		if err != nil || strings.Join(got, " ") != c.want {
+			t.Errorf("%s: got %q, %v, want %q", name, got, err, c.want)
+		}
 	}
 }
 

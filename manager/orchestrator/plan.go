@@ -238,6 +238,16 @@ func (p *planner) remove(slots []*slot) {
 
 // update replaces outdated slots as the service's update settings say.
 func (p *planner) update(slots []*slot) {
+	step, verdict := update.Decide(p.view, p.svc, p.survey(slots), p.now)
+	p.other = append(p.other, verdict...)
+	p.replace(slots, step)
+	if step.Status != nil {
+		p.putStatus(step)
+	}
+}
+
+// survey describes the slots to package update, and starts the monitor period of new tasks.
+func (p *planner) survey(slots []*slot) []update.Slot {
 	seen := make([]update.Slot, len(slots))
 	stalled := p.stalled(slots)
 	p.releaseRoom(slots)
@@ -252,8 +262,10 @@ func (p *planner) update(slots []*slot) {
 			}
 		}
 	}
-	step, verdict := update.Decide(p.view, p.svc, seen, p.now)
-	p.other = append(p.other, verdict...)
+	return seen
+}
+
+func (p *planner) replace(slots []*slot, step update.Step) {
 	for _, i := range step.Replace {
 		if p.full() {
 			break
@@ -263,9 +275,6 @@ func (p *planner) update(slots []*slot) {
 		}
 	}
 	p.wake(step.Due)
-	if step.Status != nil {
-		p.putStatus(step)
-	}
 }
 
 // updatesLast reports whether the task that serves in the slot asks to be replaced after the others.

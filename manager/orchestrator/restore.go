@@ -7,6 +7,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/taskstate"
+	"shoal/manager/orchestrator/update"
 	"shoal/raftstore/state"
 )
 
@@ -36,13 +37,29 @@ func (p *planner) awaitsReports() bool {
 // their place. They have the service's spec, so the slot would keep them instead.
 func (p *planner) dropSuperseded(s *slot) {
 	serves := func(t *state.Task) bool { return t.Outdated && wanted(t) && p.live(t) }
-	if i := slices.IndexFunc(s.tasks, serves); i > 0 {
-		for _, t := range slices.Clone(s.tasks[:i]) {
-			if !p.live(t) {
-				p.desire(s, t, taskstate.Shutdown)
-			}
+	if !slices.ContainsFunc(s.tasks, serves) {
+		return
+	}
+	for _, t := range slices.Clone(s.tasks) {
+		if t.CreatedAt.Before(p.view.Cluster().RestoredAt) && !p.live(t) {
+			p.desire(s, t, taskstate.Shutdown)
 		}
 	}
+}
+
+// replaceAdopted rolls the outdated tasks of the active set of a canary or blue-green update. The service's update
+// status belongs to that update, so this one stores none. After a failure, the remaining tasks keep serving.
+func (p *planner) replaceAdopted(slots []*slot) {
+	isAdopted := func(t *state.Task) bool { return t.Outdated && wanted(t) }
+	if !slices.ContainsFunc(slots, func(s *slot) bool { return slices.ContainsFunc(s.tasks, isAdopted) }) {
+		return
+	}
+	set := p.svc
+	updating := *set
+	updating.UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStateUpdating, StartedAt: new(p.view.Cluster().RestoredAt)}
+	p.svc = &updating
+	p.replace(slots, update.Next(p.svc, p.survey(slots), p.now))
+	p.svc = set
 }
 
 // awaitsVolumeReports reports whether the slot has an outdated task whose replacement could not start yet,

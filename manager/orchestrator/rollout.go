@@ -77,6 +77,9 @@ func (p *planner) planSet(slots []*slot, active bool) []*slot {
 		p.measure(slots)
 	}
 	p.settleAll(slots)
+	if active && !p.more {
+		p.replaceAdopted(slots)
+	}
 	return slots
 }
 

@@ -76,13 +76,16 @@ func (v *View) ReplacesStranded(t *Task) bool {
 }
 
 // EndedInOutage reports whether t, which has just ended, probably did so while its node was down, as in
-// a reboot. That is no failure of the task. For the task of a job, the node itself tells the difference.
+// a reboot, or between a backup and its restore. That is no failure of the task. For the task of a job,
+// the node itself tells the difference.
 func (v *View) EndedInOutage(t *Task) bool {
 	n := v.Node(t.NodeID)
-	if n == nil || t.Desired != taskstate.Running || !t.CreatedAt.Before(n.ReturnedAt) {
+	if n == nil || t.Desired != taskstate.Running {
 		return false
 	}
-	return t.UpdatedAt.Sub(n.ReturnedAt).Abs() < reportWait
+	endedBefore := func(at time.Time) bool { return t.CreatedAt.Before(at) && t.UpdatedAt.Sub(at).Abs() < reportWait }
+	c := v.Cluster()
+	return endedBefore(n.ReturnedAt) || c != nil && endedBefore(c.RestoredAt)
 }
 
 // Leased reports whether t mounts a volume with failover.

@@ -57,7 +57,7 @@ type Task struct {
 	SteadySince time.Time `json:",omitzero" level:"4"`
 	// HoldsSlot means that it was stopped with its stack, and gets a replacement whatever the restart policy is.
 	HoldsSlot bool `json:",omitempty" level:"4"`
-	// Outdated means that it was adopted after a restore, and runs a spec that only its node has. Revision is then the service's.
+	// Outdated means that it was adopted after a restore, and runs a spec that only its node has. Revision is then that of its replacement.
 	Outdated bool `json:",omitempty" level:"5"`
 }
 
