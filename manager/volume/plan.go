@@ -64,7 +64,10 @@ func plan(v *state.View, id string, now time.Time) (changes []state.Change, due 
 	next := *p
 	switch {
 	case len(binding.Competitors(v, p)) > 0:
-		return chooseOnlyCopy(v, p, now), due
+		if changes := chooseOnlyCopy(v, p, now); changes != nil {
+			return changes, due
+		}
+		followTasks(v, &next, now)
 	case v.AwaitsNodes():
 		if p.Live() {
 			followTasks(v, &next, now)

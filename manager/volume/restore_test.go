@@ -95,6 +95,11 @@ func TestCopiesCompeteAfterARestore(t *testing.T) {
 				c.node("h3", up)
 				c.waits("db", "data@h2 is ready on node h2: last written at", "data@h3 is ready on node h3: last written at", "rebind "+keep+" --keep")
 				c.refused(c.post("volumes/"+keep+"/rebind", volumespec.Rebind{Empty: true}), "has competing copies")
+				for _, p := range get[[]volumespec.Volume](c, "volumes") {
+					if p.IdleSince.IsZero() { // its disk would wait for a replacement task
+						t.Errorf("the copy %s is not recorded as idle", p.Ref)
+					}
+				}
 
 				c.ok(c.post("volumes/"+keep+"/rebind", volumespec.Rebind{Keep: true}))
 				c.expect("db", want)

@@ -154,24 +154,6 @@ func TestRestoredAttachmentToARemovedNodeEnds(t *testing.T) {
 	w.expect("detach a", "mount b")
 }
 
-func TestCompetingCopyDoesNotLinger(t *testing.T) {
-	w := newCloud(t)
-	found := *w.volume()
-	found.IdleSince = time.Time{}
-	found.Slots = []string{"db.1"}
-	w.Apply(state.Put(&found))
-	if !newSubject(w.View(), found.Location.ID, time.Now()).lingers() {
-		t.Error("the only copy does not wait for a replacement task")
-	}
-	other := found
-	other.ID = "other"
-	other.Location.ID = "other"
-	w.Apply(state.Put(&other))
-	if newSubject(w.View(), found.Location.ID, time.Now()).lingers() {
-		t.Error("a competing copy stays attached")
-	}
-}
-
 func TestFailedUnmountKeepsDiskAttached(t *testing.T) {
 	w := newCloud(t)
 	w.start("a")

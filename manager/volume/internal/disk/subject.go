@@ -105,9 +105,6 @@ func (s *subject) lingers() bool {
 	if p == nil || !p.Live() || s.v.VolumeHasTasks(p) || binding.Drained(s.v, p) {
 		return false
 	}
-	if len(binding.Competitors(s.v, p)) > 0 { // no task can start, and IdleSince is not recorded
-		return false
-	}
 	return p.IdleSince.IsZero() || s.now.Sub(p.IdleSince).Abs() < linger
 }
 
