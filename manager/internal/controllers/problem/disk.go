@@ -2,10 +2,12 @@ package problem
 
 import (
 	"cmp"
+	"slices"
 
 	"shoal/api/runspec"
 	"shoal/api/volumespec"
 	"shoal/manager/query"
+	"shoal/raftstore/state"
 )
 
 // stuckDisks finds the failures of CSI drivers that keep no task from starting.
@@ -19,9 +21,10 @@ func stuckDisks(f facts) (found []condition) {
 		c.summary = "volume " + c.object.Name + " cannot be resized"
 		c.cause = d.ResizeError
 		isUnused := !f.view.VolumeHasTasks(p) && p.Operation == ""
-		if isUnused && len(d.Attachments) > 0 && c.cause == "" {
-			c.summary = "the disk of volume " + c.object.Name + " cannot be detached from node " + d.Attachments[0].Hostname
-			c.cause = d.Attachments[0].Error
+		failed := slices.IndexFunc(d.Attachments, func(a state.DiskAttachment) bool { return a.Error != "" })
+		if isUnused && failed >= 0 && c.cause == "" {
+			c.summary = "the disk of volume " + c.object.Name + " cannot be detached from node " + d.Attachments[failed].Hostname
+			c.cause = d.Attachments[failed].Error
 		}
 		if !p.Live() {
 			c.summary = "the disk of the removed volume " + p.Name + " cannot be released, and may still be billed"

@@ -137,6 +137,21 @@ func TestFailedMountIsSentOnceAndNotListed(t *testing.T) {
 	})
 }
 
+func TestFailedDetachNamesItsNode(t *testing.T) {
+	inCluster(t, state.Level, func(c *cluster) {
+		location := volumespec.Location{ID: "l1", Storage: volumespec.Storage{Driver: volumespec.CSI}}
+		c.Put(&state.PersistentVolume{ID: "v1", Name: "shared", Phase: volumespec.Ready, Location: location},
+			&state.Disk{LocationID: "l1", Attachments: []state.DiskAttachment{
+				{NodeID: "n1", Hostname: "h1", State: volumespec.Detaching},
+				{NodeID: "n2", Hostname: "h2", State: volumespec.Detaching, Error: "the server is locked"},
+			}})
+		c.pass(10 * time.Minute)
+		if len(c.received) != 1 || !strings.Contains(c.received[0].Summary, "cannot be detached from node h2") {
+			t.Errorf("got %+v", c.received)
+		}
+	})
+}
+
 func TestUnusedVolumeIsNoProblem(t *testing.T) {
 	inCluster(t, state.Level, func(c *cluster) {
 		c.Put(&state.PersistentVolume{ID: "v2", Name: "old", Phase: volumespec.Lost, Message: "its data is missing"})
