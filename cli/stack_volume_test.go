@@ -61,21 +61,39 @@ func TestExportHasTheStacksClaims(t *testing.T) {
 }
 
 func TestDeployFailsIfItsDiskDoesNotGrow(t *testing.T) {
-	for owner, want := range map[string]int{"shop": 1, "other": 0} {
-		claim := volumespec.ClaimStatus{
-			Claim:   volumespec.Claim{Name: "data", Labels: map[string]string{stackspec.Label: owner}},
-			Volumes: []volumespec.Volume{{Ref: "data", Disk: &volumespec.DiskStatus{Resizing: true, ResizeError: "over quota"}}},
-		}
+	const refusal = "has not grown: over quota"
+	claim := volumespec.ClaimStatus{
+		Claim:   volumespec.Claim{Name: "data"},
+		Volumes: []volumespec.Volume{{Ref: "data", Disk: &volumespec.DiskStatus{Resizing: true, ResizeError: "over quota"}}},
+	}
+	for name, c := range map[string]struct {
+		claim, action string
+		isRepeated    bool
+		isUnlisted    bool
+		code          int
+		want          string
+	}{
+		"it changes the claim":        {claim: "data", action: stackspec.Update, code: 1, want: refusal},
+		"it is repeated":              {claim: "data", action: stackspec.Keep, isRepeated: true, code: 1, want: refusal},
+		"it changes something else":   {claim: "data", action: stackspec.Keep, want: "WARNING: volume data has not grown"},
+		"the claim is another's":      {claim: "other", action: stackspec.Update},
+		"the claims cannot be listed": {claim: "data", action: stackspec.Update, isUnlisted: true, code: 1, want: "sizes of their volumes are unknown"},
+	} {
+		plan := stackspec.Plan{Revision: 1, Changed: !c.isRepeated, Actions: []stackspec.Action{{Kind: "claim", Name: c.claim, Action: c.action}}}
 		f := newCluster(t)
 		f.canned = map[string][]any{
-			"POST /shoal/v1/stacks/shop":       {stackspec.Plan{Revision: 1, Changed: true, Actions: []stackspec.Action{{Kind: "claim", Action: stackspec.Update}}}},
+			"POST /shoal/v1/stacks/shop":       {plan},
 			"GET /shoal/v1/stacks/shop":        {stackspec.Stack{Name: "shop", Revision: 1, Phase: stackspec.Deployed}},
 			"GET /shoal/v1/volume-claims":      {[]volumespec.ClaimStatus{claim}},
 			"GET /shoal/v1/volume-claims/data": {claim},
 		}
+		if c.isUnlisted {
+			delete(f.canned, "GET /shoal/v1/volume-claims")
+		}
 		_, stderr, code := f.run(t, "stack", "deploy", "-c", volumeFile(t, "{x-claim: {size: 1G}}"), "shop")
-		if code != want || strings.Count(stderr, "has not grown: over quota") != want {
-			t.Errorf("a disk of stack %s: exit %d, stderr %q", owner, code, stderr)
+		isMentioned := strings.Contains(stderr, "volume data")
+		if code != c.code || !strings.Contains(stderr, c.want) || c.want == "" && isMentioned {
+			t.Errorf("%s: exit %d, stderr %q", name, code, stderr)
 		}
 	}
 }

@@ -244,8 +244,9 @@ func (o *operation) finish(ctx context.Context, hideNotes bool) error {
 		return o.printStarted()
 	}
 	failure := o.wait(ctx)
-	if failure == nil {
-		failure = resize.AwaitStack(ctx, s, o.release.api, o.release.Name, o.flags.options.Timeout)
+	awaitsClaims := o.Plan != nil && o.flags.request().Wait != appspec.WaitNever
+	if failure == nil && awaitsClaims {
+		failure = resize.AwaitPlan(ctx, s, o.release.api, *o.Plan, o.flags.options.Timeout)
 	}
 	if failure != nil && (!o.flags.output.structured() || !o.Operation.Done()) {
 		return failure

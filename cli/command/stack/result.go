@@ -3,7 +3,6 @@ package stack
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"shoal/api/client"
@@ -40,9 +39,8 @@ func finish(ctx context.Context, s *command.Shell, api *client.Client, w progres
 	} else {
 		err = unchanged(ctx, s, api, w, name)
 	}
-	hasClaims := slices.ContainsFunc(plan.Actions, func(a stackspec.Action) bool { return a.Kind == "claim" })
-	if err == nil && hasClaims && !w.Detach {
-		err = resize.AwaitStack(ctx, s, api, name, w.Timeout)
+	if err == nil && !w.Detach {
+		err = resize.AwaitPlan(ctx, s, api, plan, w.Timeout)
 	}
 	if err != nil {
 		r.Error = err.Error()

@@ -28,19 +28,42 @@ func Await(ctx context.Context, s *command.Shell, api *client.Client, ref string
 	return await(ctx, s, api, ref, resizeTimeout)
 }
 
-// AwaitStack is Await for the claims of a stack that has converged. The timeout may be 0 for the default.
-func AwaitStack(ctx context.Context, s *command.Shell, api *client.Client, stack string, timeout time.Duration) error {
-	claims, _ := api.ListClaims(ctx) // older managers have none, and "shoal problems" reports a refusal too
+// AwaitPlan is Await for the claims of a deploy whose services have converged. The timeout may be 0 for the default.
+func AwaitPlan(ctx context.Context, s *command.Shell, api *client.Client, plan stackspec.Plan, timeout time.Duration) error {
+	isAwaited := awaitedClaims(plan)
+	if len(isAwaited) == 0 {
+		return nil
+	}
+	claims, err := client.RetryOutage(ctx, progress.PollPatience, api.ListClaims)
+	if err != nil {
+		return fmt.Errorf("the services are deployed, but the sizes of their volumes are unknown; see 'shoal volume ls': %w", err)
+	}
 	for _, claim := range claims {
-		if claim.Labels[stackspec.Label] != stack || !slices.ContainsFunc(claim.Volumes, isTooSmall) {
-			continue
-		}
-		fmt.Fprintf(s.Err, "waiting for volume %s to grow\n", claim.Name)
-		if err := await(ctx, s, api, claim.Name, cmp.Or(timeout, resizeTimeout)); err != nil {
-			return err
+		awaited, isInPlan := isAwaited[claim.Name]
+		switch {
+		case !isInPlan || !slices.ContainsFunc(claim.Volumes, isTooSmall):
+		case !awaited:
+			s.Warn([]string{fmt.Sprintf("WARNING: volume %s has not grown to its size yet; see 'shoal volume claim inspect %[1]s'", claim.Name)})
+		default:
+			fmt.Fprintf(s.Err, "waiting for volume %s to grow\n", claim.Name)
+			if err := await(ctx, s, api, claim.Name, cmp.Or(timeout, resizeTimeout)); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// awaitedClaims returns for each claim whether it decides the result. A size that an earlier deploy has
+// requested fails a repetition of that deploy, but not one that changes something else, or a rollback.
+func awaitedClaims(plan stackspec.Plan) map[string]bool {
+	isAwaited := map[string]bool{}
+	for _, a := range plan.Actions {
+		if a.Kind == "claim" {
+			isAwaited[a.Name] = a.Action != stackspec.Keep || !plan.Changed
+		}
+	}
+	return isAwaited
 }
 
 func isTooSmall(v volumespec.Volume) bool {
