@@ -168,9 +168,6 @@ func RestoreCommand(s *command.Shell) *command.Command {
 			"With --repo instead of FILE, the state comes from a repository, and 'shoal volume restore-lost' completes the rebuild.",
 		Flags: f, Min: 0, Max: 1,
 		Run: func(ctx context.Context, args []string) error {
-			if err := s.ConfirmLocal("become the only manager of the cluster", d.engine); err != nil {
-				return err
-			}
 			switch {
 			case len(args) == 1 && source == rebuildFlags{}:
 				return runRestore(ctx, s, args[0], keyFile, d, f)
@@ -180,6 +177,17 @@ func RestoreCommand(s *command.Shell) *command.Command {
 			return source.run(ctx, s, keyFile, d, f)
 		},
 	}
+}
+
+// connectToRestore connects to the node that becomes the only manager, and starts its daemon if necessary.
+func connectToRestore(ctx context.Context, s *command.Shell, d daemonFlags, f *command.Flags) (*client.Client, error) {
+	if err := s.ConfirmLocal("become the only manager of the cluster", d.effectiveEngine(f)); err != nil {
+		return nil, err
+	}
+	if err := ensureDaemon(ctx, s, d, f); err != nil {
+		return nil, err
+	}
+	return s.Connect()
 }
 
 func runRestore(ctx context.Context, s *command.Shell, path, keyFile string, d daemonFlags, f *command.Flags) error {
@@ -200,10 +208,7 @@ func runRestore(ctx context.Context, s *command.Shell, path, keyFile string, d d
 		defer file.Close()
 		in = file
 	}
-	if err := ensureDaemon(ctx, s, d, f); err != nil {
-		return err
-	}
-	api, err := s.Connect()
+	api, err := connectToRestore(ctx, s, d, f)
 	if err != nil {
 		return err
 	}

@@ -46,10 +46,7 @@ func (r *rebuildFlags) run(ctx context.Context, s *command.Shell, keyFile string
 	request.Key = string(localfile.ToUTF8([]byte(request.Key)))
 	request.Credentials = string(localfile.ToUTF8([]byte(request.Credentials)))
 	request.PasswordBase64 = base64.StdEncoding.EncodeToString([]byte(request.Password))
-	if err := ensureDaemon(ctx, s, d, f); err != nil {
-		return err
-	}
-	api, err := s.Connect()
+	api, err := connectToRestore(ctx, s, d, f)
 	if err != nil {
 		return err
 	}
