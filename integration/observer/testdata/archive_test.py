@@ -1,6 +1,8 @@
 """Tests of the decisions in the image of the chart postgres-ha. They run in its backup service."""
 
 import json
+import pathlib
+import tempfile
 import unittest
 from unittest import mock
 
@@ -127,6 +129,21 @@ class Problems(unittest.TestCase):
         self.archiver.gap = stanza(backups, {1: 125, 3: 600, 4: 701}).last_gap()
         self.assertIn("from 1970-01-01T00:02:00Z to 1970-01-01T00:10:00Z", self.problem_at(800))
         self.assertEqual(self.problem_at(1200), "")
+
+    def test_only_a_standby_forgets_its_problems(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        dropped = directory / "dropped"
+        signal = directory / "standby.signal"
+        self.enterContext(mock.patch.multiple(archiver, DROPPED=dropped, STANDBY_SIGNAL=signal, stanza_name=lambda: "1-id"))
+        self.enterContext(mock.patch.multiple(patroni, has_database=lambda: True, passes=lambda _: False))
+        dropped.touch()
+        self.archiver.backup_error = "refused"
+        self.archiver.step()
+        self.assertIn("WAL was dropped", self.archiver.problem())
+        self.assertIn("refused", self.archiver.backup_problem())
+        signal.touch()
+        self.archiver.step()
+        self.assertEqual(self.archiver.problem(), "")
 
     def test_malformed_secret(self):
         with mock.patch.object(pgbackrest, "secret", return_value="a\nb"):

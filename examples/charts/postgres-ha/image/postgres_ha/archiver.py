@@ -22,6 +22,7 @@ DAY = 24 * 60 * 60
 # pgbackrest-archive-wal writes these.
 UPLOAD_ERROR = RUN / "archive-error"
 DROPPED = RUN / "archive-dropped"
+STANDBY_SIGNAL = PGDATA / "standby.signal"
 
 
 def stanza_name() -> str:
@@ -100,6 +101,9 @@ class Archiver:
             time.sleep(1)
 
     def step(self) -> None:
+        is_primary = patroni.passes("primary")
+        if not is_primary:
+            self.current_at = time.monotonic()
         if not patroni.has_database():
             return
         name = stanza_name()
@@ -109,14 +113,13 @@ class Archiver:
         if DROPPED.exists():
             self.next_check = min(self.next_check, time.monotonic() + RETRY_SECONDS)
         is_due = time.monotonic() >= self.next_check and not self.settings_error
-        if not patroni.passes("primary"):
+        if STANDBY_SIGNAL.exists():  # a request to Patroni can also fail on the primary
             self.backup_error = ""
             self.gap = None
             DROPPED.unlink(missing_ok=True)
             self.next_check = 0
             self.check_period = RETRY_SECONDS
-            self.current_at = time.monotonic()
-        elif is_due and recovery.is_promoted():  # Patroni reports a primary as soon as it holds the lock
+        elif is_primary and is_due and recovery.is_promoted():  # Patroni reports a primary as soon as it holds the lock
             self.back_up()
             self.backup_error = ""
             self.next_check = time.monotonic() + self.check_period

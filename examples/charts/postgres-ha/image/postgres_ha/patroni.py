@@ -94,8 +94,10 @@ def check_parameters() -> None:
 
 def check_libraries(names: str) -> None:
     """PostgreSQL would not start without one, and Patroni would try again for ever."""
+    if not names:
+        return
+    directory = subprocess.run(["pg_config", "--pkglibdir"], capture_output=True, text=True, check=True).stdout.strip()
     for name in re.findall(r'[^\s,"]+', names):
-        directory = subprocess.run(["pg_config", "--pkglibdir"], capture_output=True, text=True, check=True).stdout.strip()
         file = pathlib.Path(directory, name.removeprefix("$libdir/").removesuffix(".so") + ".so")
         if not file.exists():
             raise Failure(f"parameters.shared_preload_libraries: the image has no {file}; correct the name, or add it to the Dockerfile")

@@ -117,6 +117,7 @@ def replace(host: str, state: str, wanted: list[str]) -> None:
             logging.info("loading database %s beside the live one", name)
             databases.append(load(host, name, f"{backup.LOADING_PREFIX}{int(time.time())}_{number}"))
     if databases:
+        check_subscriptions(names)  # again, because loading can take hours
         logging.info("switching over")
         formers = switch_over(databases)
         for each in databases:

@@ -128,8 +128,9 @@ class Server:
         if may_create and settings.has_archive():
             pgbackrest.configure()
             may_create = not self.restore()
-        if settings.writes_archive():
+        elif settings.writes_archive():
             self.archiver.configure()
+        if settings.writes_archive():
             self.archiver.start()
         patroni.configure(may_create)
         self.processes.append(patroni.start())
