@@ -85,11 +85,13 @@ def stanza_options(data: pathlib.Path, chosen: archive.Range) -> list[str]:
 
 
 def fetch_backup(data: pathlib.Path, chosen: archive.Range) -> None:
-    shutil.rmtree(data, ignore_errors=True)
+    tablespaces = data.with_name("restored-tablespaces")  # pgBackRest refuses a place in the data directory
+    for directory in data, tablespaces:
+        shutil.rmtree(directory, ignore_errors=True)
     require_space(f"the volume at {data.parent}", shutil.disk_usage(data.parent).free, chosen.backup["info"]["size"])
     logging.info("fetching the base backup of %s, and the WAL after it", format_time(chosen.start))
     data.mkdir(mode=0o700)
-    options = [f"--set={chosen.backup['label']}", "--type=none", f"--tablespace-map-all={data}/tablespaces"]
+    options = [f"--set={chosen.backup['label']}", "--type=none", f"--tablespace-map-all={tablespaces}"]
     pgbackrest.run(*stanza_options(data, chosen), "restore", *options)
     (data / "recovery.signal").touch()
 
