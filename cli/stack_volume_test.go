@@ -61,10 +61,11 @@ func TestExportHasTheStacksClaims(t *testing.T) {
 }
 
 func TestDeployFailsIfItsDiskDoesNotGrow(t *testing.T) {
-	const refusal = "has not grown: over quota"
+	const refusal = "deploy again with the former size, 400MiB"
+	disk := &volumespec.DiskStatus{Disk: volumespec.Disk{Capacity: 400 << 20}, Resizing: true, ResizeError: "over quota"}
 	claim := volumespec.ClaimStatus{
 		Claim:   volumespec.Claim{Name: "data"},
-		Volumes: []volumespec.Volume{{Ref: "data", Disk: &volumespec.DiskStatus{Resizing: true, ResizeError: "over quota"}}},
+		Volumes: []volumespec.Volume{{Ref: "data", Location: volumespec.Location{Size: 1 << 30}, Disk: disk}},
 	}
 	for name, c := range map[string]struct {
 		claim, action string
@@ -92,6 +93,9 @@ func TestDeployFailsIfItsDiskDoesNotGrow(t *testing.T) {
 		}
 		_, stderr, code := f.run(t, "stack", "deploy", "-c", volumeFile(t, "{x-claim: {size: 1G}}"), "shop")
 		isMentioned := strings.Contains(stderr, "volume data")
+		if c.want == refusal && strings.Count(stderr, "has not grown: over quota") != 1 {
+			t.Errorf("%s: the driver's reason is not printed once: %q", name, stderr)
+		}
 		if code != c.code || !strings.Contains(stderr, c.want) || c.want == "" && isMentioned {
 			t.Errorf("%s: exit %d, stderr %q", name, code, stderr)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/docker/go-units"
 
 	"shoal/api/client"
 	"shoal/api/stackspec"
@@ -25,7 +26,7 @@ const resizeTimeout = 3 * volumerpc.DriverTimeout
 
 // Await waits until the CSI disks of a claim or a volume have their size.
 func Await(ctx context.Context, s *command.Shell, api *client.Client, ref string) error {
-	return await(ctx, s, api, ref, resizeTimeout)
+	return await(ctx, s, api, ref, resizeTimeout, withdrawByCommand)
 }
 
 // AwaitPlan is Await for the claims of a deploy whose services have converged. The timeout may be 0 for the default.
@@ -46,7 +47,7 @@ func AwaitPlan(ctx context.Context, s *command.Shell, api *client.Client, plan s
 			s.Warn([]string{fmt.Sprintf("WARNING: volume %s has not grown to its size yet; see 'shoal volume claim inspect %[1]s'", claim.Name)})
 		default:
 			fmt.Fprintf(s.Err, "waiting for volume %s to grow\n", claim.Name)
-			if err := await(ctx, s, api, claim.Name, cmp.Or(timeout, resizeTimeout)); err != nil {
+			if err := await(ctx, s, api, claim.Name, cmp.Or(timeout, resizeTimeout), withdrawByDeploy); err != nil {
 				return err
 			}
 		}
@@ -70,10 +71,10 @@ func isTooSmall(v volumespec.Volume) bool {
 	return v.Disk != nil && (v.Disk.Resizing || v.Disk.ResizeError != "")
 }
 
-func await(ctx context.Context, s *command.Shell, api *client.Client, ref string, timeout time.Duration) error {
+func await(ctx context.Context, s *command.Shell, api *client.Client, ref string, timeout time.Duration, withdraw withdrawal) error {
 	look := func(ctx context.Context) (progress.Outcome, error) {
 		volumes, err := volumesOf(ctx, api, ref)
-		outcome, warnings := judgeResize(volumes)
+		outcome, warnings := judgeResize(volumes, withdraw)
 		if outcome.Done {
 			s.Warn(warnings)
 		}
@@ -92,7 +93,7 @@ func volumesOf(ctx context.Context, api *client.Client, ref string) ([]volumespe
 	return []volumespec.Volume{volume}, err
 }
 
-func judgeResize(volumes []volumespec.Volume) (outcome progress.Outcome, warnings []string) {
+func judgeResize(volumes []volumespec.Volume, withdraw withdrawal) (outcome progress.Outcome, warnings []string) {
 	outcome.Done = true
 	for _, v := range volumes {
 		if v.Disk == nil {
@@ -101,7 +102,7 @@ func judgeResize(volumes []volumespec.Volume) (outcome progress.Outcome, warning
 		failure := "volume " + v.Ref + " has not grown: " + plain.Line(v.Disk.ResizeError, 0)
 		switch {
 		case v.Disk.Resizing && v.Disk.ResizeError != "":
-			return progress.Outcome{Err: fmt.Errorf("%s\n%s", failure, retryAdvice(v))}, nil
+			return progress.Outcome{Err: fmt.Errorf("%s\n%s", failure, retryAdvice(v, withdraw))}, nil
 		case v.Disk.Resizing:
 			outcome.Done = false
 		case v.Disk.ResizeError != "":
@@ -112,10 +113,22 @@ func judgeResize(volumes []volumespec.Volume) (outcome progress.Outcome, warning
 }
 
 // retryAdvice offers to withdraw the size only if the disk has not got it yet.
-func retryAdvice(v volumespec.Volume) string {
-	const retried = "The request is repeated until it succeeds"
+func retryAdvice(v volumespec.Volume, withdraw withdrawal) string {
+	const retried = "That was the last attempt's result. The request is repeated at least once a minute until it succeeds"
 	if v.Disk.Capacity == 0 || v.Disk.Capacity >= v.Location.Size {
 		return retried
 	}
-	return fmt.Sprintf("%s; to withdraw it, run 'shoal volume resize %s %d'", retried, v.Ref, v.Disk.Capacity)
+	return retried + "; to withdraw it, " + withdraw(v)
+}
+
+// withdrawal says how a volume gets its former size again.
+type withdrawal func(volumespec.Volume) string
+
+func withdrawByCommand(v volumespec.Volume) string {
+	return fmt.Sprintf("run 'shoal volume resize %s %d'", v.Ref, v.Disk.Capacity)
+}
+
+// withdrawByDeploy names no command, because the next deploy would request the size of its files again.
+func withdrawByDeploy(v volumespec.Volume) string {
+	return "deploy again with the former size, " + units.BytesSize(float64(v.Disk.Capacity))
 }

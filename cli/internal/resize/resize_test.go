@@ -23,14 +23,14 @@ func TestJudgeResize(t *testing.T) {
 		},
 		"the driver refuses": {
 			&volumespec.DiskStatus{Disk: small, Resizing: true, ResizeError: "quota"},
-			"false [] volume db has not grown: quota\nThe request is repeated until it succeeds; to withdraw it, run 'shoal volume resize db 10'",
+			"false [] volume db has not grown: quota\nThat was the last attempt's result. The request is repeated at least once a minute until it succeeds; to withdraw it, run 'shoal volume resize db 10'",
 		},
 		"only the disk has grown": {
 			&volumespec.DiskStatus{Disk: large, Resizing: true, ResizeError: "busy"},
-			"false [] volume db has not grown: busy\nThe request is repeated until it succeeds",
+			"false [] volume db has not grown: busy\nThat was the last attempt's result. The request is repeated at least once a minute until it succeeds",
 		},
 	} {
-		outcome, warnings := judgeResize([]volumespec.Volume{{Ref: "db", Location: volumespec.Location{Size: 20}, Disk: c.disk}})
+		outcome, warnings := judgeResize([]volumespec.Volume{{Ref: "db", Location: volumespec.Location{Size: 20}, Disk: c.disk}}, withdrawByCommand)
 		if got := strings.TrimSpace(fmt.Sprintln(outcome.Done, warnings, outcome.Err)); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
