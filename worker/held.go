@@ -35,6 +35,8 @@ type specKey struct {
 type held struct {
 	dirty     chan struct{} // holds one token while the disk is behind
 	hasRecord bool          // it has started from a memory
+	// wasInactive has the tasks of that memory that a canary or blue-green update kept from the traffic.
+	wasInactive map[string]bool
 
 	mu    sync.Mutex
 	known map[string]assignment.Task
@@ -49,9 +51,13 @@ func newHeld(m memory) *held {
 	for i := range m.Specs {
 		specs[specKey{m.Specs[i].ServiceID, m.Specs[i].Revision}] = &m.Specs[i]
 	}
+	h.wasInactive = map[string]bool{}
 	for _, t := range m.Tasks {
 		t.Spec = specs[specKey{t.ServiceID, t.Revision}]
 		h.known[t.ID] = t
+		if m.Fabric != nil && m.Fabric.Endpoints[t.ID].Inactive {
+			h.wasInactive[t.ID] = true
+		}
 	}
 	return h
 }
@@ -166,7 +172,7 @@ func (h *held) remembered() *assignment.Held {
 	report := &assignment.Held{}
 	for _, t := range h.tasksLocked() {
 		if t.Desired < taskstate.Shutdown {
-			report.Tasks = append(report.Tasks, assignment.HeldTask{Task: t, SpecSum: t.Spec.Sum()})
+			report.Tasks = append(report.Tasks, assignment.HeldTask{Task: t, SpecSum: t.Spec.Sum(), Inactive: h.wasInactive[t.ID]})
 		}
 	}
 	return report

@@ -15,6 +15,8 @@ type Held struct {
 type HeldTask struct {
 	Task
 	SpecSum string `json:"specSum,omitempty"` // see Spec.Sum
+	// Inactive is that of its Endpoint.
+	Inactive bool `json:"inactive,omitempty"`
 }
 
 // Sum is equal for specs that create the same containers. It is "" for nil.

@@ -88,11 +88,6 @@ func (a *adoption) takeReport(nodeID string, held []assignment.HeldTask) error {
 			return err
 		}
 	}
-	for _, t := range slices.Collect(a.draft.View().TasksOfNode(nodeID)) {
-		if err := a.activateSurvivor(t.ServiceID, t.Slot); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 
@@ -111,6 +106,9 @@ func isAdopting(s *state.Service) bool {
 }
 
 func (a *adoption) adopt(nodeID string, h assignment.HeldTask) error {
+	if known := a.draft.View().Task(h.ID); known != nil && known.NodeID == nodeID {
+		return a.keepTraffic(known, h)
+	}
 	t := adoptedTask(a.draft.View(), nodeID, h)
 	if t == nil {
 		return nil
@@ -199,10 +197,9 @@ func adoptedTask(v *state.View, nodeID string, h assignment.HeldTask) *state.Tas
 		ID: h.ID, ServiceID: s.ID, Slot: h.Slot, NodeID: nodeID, Desired: taskstate.Running,
 		GenericResources: h.GenericResources, UsedBinds: h.UsedBinds, Networks: adoptedNetworks(v, h.Networks),
 	}
-	t.Revision, t.Outdated = revisionWithSum(v, s, h.SpecSum)
-	revision := v.Revision(s.ID, t.Revision)
+	hasSet := joinSet(v, s, t, h)
 	hasValidSlot := t.Slot >= 0 && (t.Slot == 0) == (s.Spec.Mode.Global != nil)
-	if revision == nil || !hasValidSlot || isReplaced(v, t) || !adoptVolumes(v, t, h.Volumes) {
+	if !hasSet || !hasValidSlot || isReplaced(v, t) || !adoptVolumes(v, t, h.Volumes) {
 		return nil
 	}
 	status := clipped(h.Status)

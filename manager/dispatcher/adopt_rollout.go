@@ -1,6 +1,7 @@
 package dispatcher
 
 import (
+	"shoal/api/assignment"
 	"shoal/api/rollout"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
@@ -14,44 +15,37 @@ func activeRevision(s *state.Service) uint64 {
 	return s.Revision
 }
 
-// revisionWithSum returns the revision of the set that has a spec. A task with an unknown spec joins the active set.
-func revisionWithSum(v *state.View, s *state.Service, sum string) (number uint64, isOutdated bool) {
-	numbers := []uint64{s.Revision}
-	if s.Rollout.TwoSets() {
-		numbers = append(numbers, s.PreviousRevision)
+// joinSet gives a revision to t, which is not in the backup. A task that has traffic joins the active set, whatever
+// its spec. One that has none joins only a set with its spec, so that a restore exposes no further version.
+func joinSet(v *state.View, s *state.Service, t *state.Task, h assignment.HeldTask) (hasSet bool) {
+	numbers := []uint64{activeRevision(s)}
+	if h.Inactive && s.Rollout.TwoSets() {
+		numbers = []uint64{s.Revision, s.PreviousRevision}
 	}
 	for _, number := range numbers {
 		r := v.Revision(s.ID, number)
-		if r != nil && new(specOf(r.Effective(), false)).Sum() == sum {
-			return number, false
+		if r == nil {
+			return false
+		}
+		t.Revision = number
+		t.Outdated = h.SpecSum != new(specOf(r.Effective(), false)).Sum()
+		if !t.Outdated {
+			return true
 		}
 	}
-	return activeRevision(s), true
+	return !h.Inactive
 }
 
-// activateSurvivor moves a task to the active set if that has none left in its slot. The canary or blue-green
-// update of the backup has then been promoted or aborted since, and this task has the traffic until it is replaced.
-func (a *adoption) activateSurvivor(serviceID string, slot int) error {
-	v := a.draft.View()
-	s := v.Service(serviceID)
-	if s == nil || !s.Rollout.TwoSets() {
+// keepTraffic moves a task of the backup to the active set if it has got the traffic since, in a
+// promotion or an abort. The tasks that had it at the backup may all have ended.
+func (a *adoption) keepTraffic(t *state.Task, h assignment.HeldTask) error {
+	s := a.draft.View().Service(t.ServiceID)
+	role := s.RoleOf(t)
+	wasInactive := role == rollout.Candidate || role == rollout.Retained
+	if !wasInactive || h.Inactive || t.Desired != taskstate.Running {
 		return nil
 	}
-	var survivor *state.Task
-	for t := range v.TasksOfSlot(serviceID, slot) {
-		isRunning := t.Status.State == taskstate.Running && t.Desired == taskstate.Running
-		switch role := s.RoleOf(t); {
-		case !isRunning || role == rollout.Retired:
-		case role == rollout.Active:
-			return nil
-		default:
-			survivor = t
-		}
-	}
-	if survivor == nil {
-		return nil
-	}
-	next := *survivor
+	next := *t
 	next.Revision = activeRevision(s)
 	next.Outdated = true
 	return a.putTask(next)

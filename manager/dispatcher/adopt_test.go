@@ -69,6 +69,7 @@ func TestWhichTasksAreAdopted(t *testing.T) {
 		"of another node":      {func(_ *statetest.Store, h *assignment.HeldTask) { h.ID = "old2" }, dropped},
 		"of a newer service":   {func(_ *statetest.Store, h *assignment.HeldTask) { h.ServiceID = "late" }, dropped},
 		"still starting":       {func(_ *statetest.Store, h *assignment.HeldTask) { h.Status.State = taskstate.Starting }, dropped},
+		"without traffic":      {func(_ *statetest.Store, h *assignment.HeldTask) { h.Inactive = true }, dropped},
 		"without a slot":       {func(_ *statetest.Store, h *assignment.HeldTask) { h.Slot = 0 }, dropped},
 		"on the same volume":   {mounting("v1", "l1"), adopted + "+v1"},
 		"on a newer volume":    {mounting("v2", "l2"), adopted},
@@ -109,15 +110,18 @@ func TestWhichTasksAreAdopted(t *testing.T) {
 // The backup has a canary in slot 1 on n1. The test checks who has the traffic of that slot once n1 has reported.
 func TestAdoptionKeepsTheTrafficOfACanary(t *testing.T) {
 	for name, c := range map[string]struct {
-		held map[string]uint64 // revisions by task; 3 is not in the backup
-		want string
+		held     map[string]uint64 // revisions by task; 3 is not in the backup
+		inactive string
+		want     string
 	}{
-		"nothing has changed":        {map[string]uint64{"old1": 1, "canary": 2}, "old1"},
-		"the canary has restarted":   {map[string]uint64{"old1": 1, "new": 2}, "old1"},
-		"the old task has restarted": {map[string]uint64{"new": 1, "canary": 2}, "new"},
-		"it was promoted":            {map[string]uint64{"canary": 2}, "canary:outdated"},
-		"and has restarted":          {map[string]uint64{"new": 2}, "new:outdated"},
-		"a later version runs":       {map[string]uint64{"new": 3}, "new:outdated"},
+		"nothing has changed":        {map[string]uint64{"old1": 1, "canary": 2}, "canary", "old1"},
+		"the canary has restarted":   {map[string]uint64{"old1": 1, "new": 2}, "new", "old1"},
+		"the old task has restarted": {map[string]uint64{"new": 1, "canary": 2}, "canary", "new"},
+		"the old task has moved":     {map[string]uint64{"canary": 2}, "canary", ""},
+		"it was promoted":            {map[string]uint64{"canary": 2}, "", "canary:outdated"},
+		"and has restarted":          {map[string]uint64{"new": 2}, "", "new:outdated"},
+		"a later version runs":       {map[string]uint64{"new": 3, "canary": 2}, "canary", "new:outdated"},
+		"a later canary runs":        {map[string]uint64{"old1": 1, "new": 3}, "new", "old1"},
 	} {
 		store := restoredStore()
 		s, second := *store.View().Service("web"), *store.View().Revision("web", 1)
@@ -134,6 +138,7 @@ func TestAdoptionKeepsTheTrafficOfACanary(t *testing.T) {
 		for id, number := range c.held {
 			task := newerTask()
 			task.ID = id
+			task.Inactive = id == c.inactive
 			if r := store.View().Revision("web", number); r != nil {
 				task.SpecSum = new(specOf(r, false)).Sum()
 			}
