@@ -36,6 +36,9 @@ const CapabilityBackupSets = "backup-sets"
 // CapabilityAuthPorts means that the node's proxy and its network policies know Service.AuthPorts.
 const CapabilityAuthPorts = "auth-ports"
 
+// CapabilityVolumeFiles means that the node reads single files of backups and snapshots.
+const CapabilityVolumeFiles = "volume-files"
+
 // Capabilities returns what a worker of this version reports in Hello. A capability
 // is a part of a task's spec that earlier workers silently ignore. Names are stored
 // and compared across versions, so they never change.
@@ -44,7 +47,7 @@ func Capabilities() []string {
 		CapabilityCustomDNS, CapabilityReadOnlySocket, CapabilityLocalNetworks, CapabilityEndpoints, CapabilityAssignedGPUs,
 		CapabilityTraffic,
 		CapabilityNetworkPolicy, CapabilityRoutes, CapabilityPortCheck, CapabilityBackupSets,
-		CapabilityTunnelPaths, CapabilityExtendedRoutes, CapabilityAuthPorts,
+		CapabilityTunnelPaths, CapabilityExtendedRoutes, CapabilityAuthPorts, CapabilityVolumeFiles,
 	}
 	for _, f := range gatedRunFields() {
 		names = append(names, f.Path)

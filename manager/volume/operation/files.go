@@ -12,6 +12,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/assignment"
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
@@ -106,7 +107,7 @@ func (c *Controller) inBackup(ctx context.Context, pl *Planner, s FileSource, r 
 		return s, err
 	}
 	request := volumespec.ListBackups{Repository: *r.Repository, Node: r.nodeID}
-	backups, nodeID, err := c.listBackups(ctx, pl, request, query.Deref(r.volume).Location.NodeID)
+	backups, nodeID, err := c.listBackups(ctx, pl, request, pl.filesReader(r.volume))
 	if err != nil {
 		return s, err
 	}
@@ -124,6 +125,17 @@ func (c *Controller) inBackup(ctx context.Context, pl *Planner, s FileSource, r 
 	s.repository = &stored
 	s.backupID = backup.ID
 	return s, err
+}
+
+// filesReader returns the node to prefer for the backups of p, which may be nil. That is its own, unless it is too old.
+func (pl *Planner) filesReader(p *state.PersistentVolume) string {
+	own := query.Deref(p).Location.NodeID
+	for _, n := range pl.candidates(need{prefer: own}) {
+		if slices.Contains(n.Capabilities, assignment.CapabilityVolumeFiles) && pl.checkAgent(n, volumerpc.Restic) == nil {
+			return n.ID
+		}
+	}
+	return own
 }
 
 // callFiles has the node of a source serve a request for it.

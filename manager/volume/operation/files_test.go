@@ -8,6 +8,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/assignment"
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/raftstore/state"
@@ -126,6 +127,18 @@ func TestFileRestoreTakesADetachedDiskToItsSnapshot(t *testing.T) {
 			op, err := (&Planner{v: w.View()}).RestoreFiles("db", FileSource{path: "f", nodeID: nodeID, snapshot: snapshot})
 			if err != nil || op.Parts[0].From.NodeID != nodeID {
 				t.Errorf("with the snapshot on %s: %+v, %v", nodeID, op, err)
+			}
+		}
+	})
+}
+
+func TestBackupIsReadOnAnUpgradedNode(t *testing.T) {
+	withFiles(t, func(w *world) {
+		for _, upgraded := range []string{"b", "a"} { // the volume is on a
+			w.editNode(upgraded, func(n *state.Node) { n.Capabilities = append(n.Capabilities, assignment.CapabilityVolumeFiles) })
+			s, err := w.controller().FindFiles(t.Context(), &Planner{v: w.View()}, "db", volumespec.Files{Path: "/", Repository: new(toOffsite())})
+			if err != nil || s.nodeID != upgraded {
+				t.Errorf("after the upgrade of %s, the backup is read on %q: %v", upgraded, s.nodeID, err)
 			}
 		}
 	})
