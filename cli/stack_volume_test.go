@@ -83,10 +83,11 @@ func TestDeployFailsIfItsDiskDoesNotGrow(t *testing.T) {
 		plan := stackspec.Plan{Revision: 1, Changed: !c.isRepeated, Actions: []stackspec.Action{{Kind: "claim", Name: c.claim, Action: c.action}}}
 		f := newCluster(t)
 		f.canned = map[string][]any{
-			"POST /shoal/v1/stacks/shop":       {plan},
-			"GET /shoal/v1/stacks/shop":        {stackspec.Stack{Name: "shop", Revision: 1, Phase: stackspec.Deployed}},
-			"GET /shoal/v1/volume-claims":      {[]volumespec.ClaimStatus{claim}},
-			"GET /shoal/v1/volume-claims/data": {claim},
+			"POST /shoal/v1/stacks/shop":         {plan},
+			"GET /shoal/v1/stacks/shop":          {stackspec.Stack{Name: "shop", Revision: 1, Phase: stackspec.Deployed}},
+			"GET /shoal/v1/volume-claims":        {[]volumespec.ClaimStatus{claim}},
+			"GET /shoal/v1/volume-claims/data":   {claim},
+			"POST /shoal/v1/volumes/data/resize": {struct{}{}},
 		}
 		if c.isUnlisted {
 			delete(f.canned, "GET /shoal/v1/volume-claims")

@@ -211,6 +211,9 @@ func PlanVolumeResize(v *state.View, ref string, size int64) ([]state.Change, er
 	if size < c.Spec.Size && withdrawGrowth(v, v.VolumesOfClaim(c.Spec.Name), size) == nil {
 		return nil, errShrink(ref, c.Spec.Size, size)
 	}
+	if size == c.Spec.Size {
+		return retryGrowth(v, v.VolumesOfClaim(c.Spec.Name)), nil
+	}
 	spec := c.Spec
 	spec.Size = size
 	return PlanClaimUpdate(v, c, spec)
@@ -222,7 +225,8 @@ func resizeOne(v *state.View, ref string, p *state.PersistentVolume, size int64)
 	}
 	volumes := []*state.PersistentVolume{p}
 	if size >= p.Location.Size {
-		return grow(v, volumes, size)
+		changes, err := grow(v, volumes, size)
+		return append(changes, retryGrowth(v, volumes)...), err
 	}
 	if changes := withdrawGrowth(v, volumes, size); changes != nil {
 		return changes, nil

@@ -126,6 +126,18 @@ func withdrawGrowth(v *state.View, volumes []*state.PersistentVolume, size int64
 	return changes
 }
 
+// retryGrowth makes the refusals of a size count as those of an earlier one, so that the drivers are asked again at once.
+func retryGrowth(v *state.View, volumes []*state.PersistentVolume) (changes []state.Change) {
+	for _, p := range volumes {
+		next := query.Deref(v.Disk(p.Location.ID))
+		if next.ResizeError != "" && next.ResizeBytes != 0 {
+			next.ResizeBytes = 0
+			changes = append(changes, state.Put(&next))
+		}
+	}
+	return changes
+}
+
 // PlanDiskRegister returns the records of an existing disk of a CSI class.
 func PlanDiskRegister(v *state.View, id string, r volumespec.Register, found volumespec.Disk) (*state.PersistentVolume, *state.Disk, error) {
 	class, _ := v.VolumeClass(r.Class)

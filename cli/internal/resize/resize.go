@@ -46,13 +46,24 @@ func AwaitPlan(ctx context.Context, s *command.Shell, api *client.Client, plan s
 		case !awaited:
 			s.Warn([]string{fmt.Sprintf("WARNING: volume %s has not grown to its size yet; see 'shoal volume claim inspect %[1]s'", claim.Name)})
 		default:
-			fmt.Fprintf(s.Err, "waiting for volume %s to grow\n", claim.Name)
-			if err := await(ctx, s, api, claim.Name, cmp.Or(timeout, resizeTimeout), withdrawByDeploy); err != nil {
+			if err := awaitClaim(ctx, s, api, claim, cmp.Or(timeout, resizeTimeout)); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// awaitClaim requests a refused size again, because the refusal may be older than the user's remedy.
+func awaitClaim(ctx context.Context, s *command.Shell, api *client.Client, claim volumespec.ClaimStatus, timeout time.Duration) error {
+	fmt.Fprintf(s.Err, "waiting for volume %s to grow\n", claim.Name)
+	isRefused := func(v volumespec.Volume) bool { return v.Disk != nil && v.Disk.ResizeError != "" }
+	if slices.ContainsFunc(claim.Volumes, isRefused) {
+		if err := api.ResizeVolume(ctx, claim.Name, claim.Size); err != nil {
+			return err
+		}
+	}
+	return await(ctx, s, api, claim.Name, timeout, withdrawByDeploy)
 }
 
 // awaitedClaims returns for each claim whether it decides the result. A size that an earlier deploy has
@@ -114,7 +125,7 @@ func judgeResize(volumes []volumespec.Volume, withdraw withdrawal) (outcome prog
 
 // retryAdvice offers to withdraw the size only if the disk has not got it yet.
 func retryAdvice(v volumespec.Volume, withdraw withdrawal) string {
-	const retried = "That was the last attempt's result. The request is repeated at least once a minute until it succeeds"
+	const retried = "The request is repeated at least once a minute until it succeeds"
 	if v.Disk.Capacity == 0 || v.Disk.Capacity >= v.Location.Size {
 		return retried
 	}

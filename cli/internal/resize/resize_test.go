@@ -23,11 +23,11 @@ func TestJudgeResize(t *testing.T) {
 		},
 		"the driver refuses": {
 			&volumespec.DiskStatus{Disk: small, Resizing: true, ResizeError: "quota"},
-			"false [] volume db has not grown: quota\nThat was the last attempt's result. The request is repeated at least once a minute until it succeeds; to withdraw it, run 'shoal volume resize db 10'",
+			"false [] volume db has not grown: quota\nThe request is repeated at least once a minute until it succeeds; to withdraw it, run 'shoal volume resize db 10'",
 		},
 		"only the disk has grown": {
 			&volumespec.DiskStatus{Disk: large, Resizing: true, ResizeError: "busy"},
-			"false [] volume db has not grown: busy\nThat was the last attempt's result. The request is repeated at least once a minute until it succeeds",
+			"false [] volume db has not grown: busy\nThe request is repeated at least once a minute until it succeeds",
 		},
 	} {
 		outcome, warnings := judgeResize([]volumespec.Volume{{Ref: "db", Location: volumespec.Location{Size: 20}, Disk: c.disk}}, withdrawByCommand)

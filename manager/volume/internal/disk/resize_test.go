@@ -90,3 +90,42 @@ func TestOfflineExpansionWaitsForDetach(t *testing.T) {
 	w.expect("attach b", "mount b", "grow b")
 	w.expectProblem("")
 }
+
+func TestRepeatedResizeAsksTheDriverAgain(t *testing.T) {
+	w := newCloud(t)
+	w.start("a")
+	w.expect("create", "attach a", "mount a")
+	w.failures[volumerpc.ExpandDisk] = errdefs.ErrResourceExhausted.WithMessage("over quota")
+	w.commit(control.PlanVolumeResize(w.View(), "data", 20))
+	w.expect("mount a", "expand")
+	refused := w.View().Disk("location")
+
+	w.commit(control.PlanVolumeResize(w.View(), "data", 20))
+	retried := w.View().Disk("location")
+	if status := query.PresentDisk(w.View(), retried); !status.Resizing || status.ResizeError != "" || !diskMatters(refused, retried) {
+		t.Errorf("after the second request, the disk is %+v", status)
+	}
+	w.expect("mount a", "expand")
+	if diskMatters(retried, w.View().Disk("location")) {
+		t.Error("another refusal ends the backoff")
+	}
+	w.expectProblem("over quota")
+}
+
+func TestGrowthSinceTheBackupIsAdopted(t *testing.T) {
+	w := newCloud(t)
+	w.start("a")
+	w.expect("create", "attach a", "mount a")
+	d := w.View().Disk("location")
+	record := volumerpc.DiskRecord{Location: w.volume().Location, Disk: d.Disk, Parameters: d.Parameters}
+	record.Label = volumerpc.Label{ClusterID: w.View().Cluster().ID, Epoch: w.View().Cluster().Era + 1}
+	record.Parameters.Size = 70
+	record.Disk.Capacity = 70
+	w.Apply(PlanAdoption(w.View(), "a", []volumerpc.DiskRecord{record})...)
+
+	w.commit(control.PlanVolumeResize(w.View(), "data", 60))
+	w.expect("mount a") // a driver may refuse to expand a disk to less than it has
+	if capacity := w.View().Disk("location").Capacity; capacity != 70 {
+		t.Errorf("its capacity is %d", capacity)
+	}
+}

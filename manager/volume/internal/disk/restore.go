@@ -36,13 +36,18 @@ func Missed(v *state.View, records []volumerpc.DiskRecord) []volumerpc.DiskRecor
 	})
 }
 
-// PlanAdoption records the disks and the attachments that the cluster has missed.
+// PlanAdoption records the disks, sizes and attachments that the cluster has missed.
 func PlanAdoption(v *state.View, nodeID string, records []volumerpc.DiskRecord) (changes []state.Change) {
 	for _, r := range Missed(v, records) {
 		old := v.Disk(r.Location.ID)
 		d := old
 		if d == nil || d.Handle == "" {
 			d = &state.Disk{LocationID: r.Location.ID, Disk: r.Disk, Parameters: r.Parameters, Name: r.Label.Name, Epoch: r.Label.Epoch}
+		}
+		if hasGrown := d.Handle == r.Disk.Handle && d.Parameters.Size < r.Parameters.Size; hasGrown {
+			d = new(*d)
+			d.Parameters.Size = r.Parameters.Size
+			d.Capacity = r.Disk.Capacity
 		}
 		if _, exists := d.AttachmentTo(nodeID); !exists && r.NodeHandle != "" {
 			d = d.WithAttachment(newAttachment(v, d, nodeID, r.NodeHandle))

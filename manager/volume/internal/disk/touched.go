@@ -65,7 +65,8 @@ func volumeMatters(old, p *state.PersistentVolume) bool {
 
 func diskMatters(old, d *state.Disk) bool {
 	isSame := func(a, b state.DiskAttachment) bool { return a.ID == b.ID && a.Reason == b.Reason }
-	return !slices.EqualFunc(old.Attachments, d.Attachments, isSame) || !state.SameJSON(old.Parameters, d.Parameters)
+	isResizeRetried := old.ResizeBytes != 0 && d.ResizeBytes == 0
+	return isResizeRetried || !slices.EqualFunc(old.Attachments, d.Attachments, isSame) || !state.SameJSON(old.Parameters, d.Parameters)
 }
 
 func touchVolume(p *state.PersistentVolume, wake func(string)) {
