@@ -20,7 +20,6 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
 )
 
 const (
@@ -146,14 +145,8 @@ func failArchive(t *testing.T, r *replicated) {
 	}
 }
 
-// TestStalledArchiveFillsNoVolume writes more WAL than the volume holds, while S3 does not respond.
-func TestStalledArchiveFillsNoVolume(t *testing.T) {
-	tiertest.FullOnly(t)
-	t.Parallel()
-	r := prepareReplicated(t, 1, newBucket(t))
-	r.shoal(t, "volume", "class", "create", "--driver", "xfs", "limited")
-	r.install(t, "db", "--set", "replicas=1,storage.class=limited,storage.size=800M")
-	r.awaitBaseBackup(t, 1)
+// stallArchive writes more WAL than a volume of 800 MB holds, while S3 does not respond.
+func stallArchive(t *testing.T, r *replicated, stanza string) {
 	awaitFailedCheck := func(reason string) {
 		harness.WaitFor(t, reason, func() (string, bool) {
 			out, code := harness.ExitCode(t, r.Host(1), "job", "run", "--wait", archiveJob)
@@ -166,11 +159,12 @@ func TestStalledArchiveFillsNoVolume(t *testing.T) {
 	defer resume()
 	r.query(t, slices.Repeat([]string{"SELECT pg_current_xact_id(), pg_sleep(1)", "SELECT pg_switch_wal()"}, 55)...)
 	awaitFailedCheck("cannot be restored: the archive does not respond")
-	r.query(t, "CREATE TABLE answer AS SELECT 42")
+	r.shoal(t, "exec", serverService, "mkdir", "/data/space") // the next base backup also has a tablespace
+	r.query(t, "CREATE TABLESPACE space LOCATION '/data/space'", "CREATE TABLE answer TABLESPACE space AS SELECT 42")
 
 	resume()
 	awaitFailedCheck("the archive works again, but lacks the WAL")
-	r.shoal(t, "exec", backupService, "postgres-ha", "restore", "--time", "latest", "app")
+	r.shoal(t, "exec", backupService, "postgres-ha", "restore", "--from", stanza, "--time", "latest", "app")
 	if answer := r.query(t, "TABLE answer"); answer != "42" {
 		t.Errorf("the restored table has %q", answer)
 	}
@@ -180,13 +174,12 @@ func (r *replicated) handOver(t testing.TB, primary *lab.Host) {
 	t.Helper()
 	candidate, err := r.onServer(t, harness.Others(r.Hosts(), primary)[0], "uname", "-n")
 	harness.Must(t, err)
-	// Patroni refuses a standby that takes two seconds to respond.
-	harness.WaitFor(t, "a hand-over to "+candidate, func() (string, bool) {
-		out, err := r.onServer(t, primary, "patronictl", "switchover", "--force", "--candidate", candidate)
-		harness.Must(t, err)
-		return out, !strings.Contains(out, "details: 412")
-	})
-	harness.WaitFor(t, "another primary", func() (string, bool) { return "", r.awaitPrimary(t) != primary })
+	out, err := r.onServer(t, primary, "patronictl", "switchover", "--force", "--candidate", candidate)
+	harness.Must(t, err)
+	harness.Contains(t, out, "Successfully switched over")
+	if r.awaitPrimary(t) == primary {
+		t.Fatalf("%s is still the primary", primary.Name)
+	}
 }
 
 // BenchmarkArchiving compares pgbench on two releases of one cluster, of which one archives.

@@ -155,7 +155,8 @@ func loseAllHosts(t *testing.T, r *replicated) (rows []string) {
 func restoreOnNewHost(t *testing.T, b *bucket, bundle string, rows []string) {
 	origin := b.stanzas(t)
 	r := prepareHosts(t, 1, b, bundle)
-	r.install(t, "db", "--set", "replicas=1,restore.time=latest")
+	r.shoal(t, "volume", "class", "create", "--driver", "xfs", "limited")
+	r.install(t, "db", "--set", "replicas=1,restore.time=latest,storage.class=limited,storage.size=800M")
 	restored := r.query(t, "TABLE ledger")
 	missing := slices.DeleteFunc(slices.Clone(rows), func(id string) bool { return strings.Contains(restored, id) })
 	t.Logf("%d of %d rows were restored", len(rows)-len(missing), len(rows))
@@ -163,10 +164,12 @@ func restoreOnNewHost(t *testing.T, b *bucket, bundle string, rows []string) {
 		t.Errorf("row %s is missing", missing[0])
 	}
 	r.awaitBaseBackup(t, len(origin)+1)
-	if now := b.stanzas(t); len(now) != len(origin)+1 {
-		t.Errorf("the archive had %v and has %v, but the restored database needs a stanza of its own", origin, now)
+	now := b.stanzas(t)
+	if len(now) != len(origin)+1 {
+		t.Fatalf("the archive had %v and has %v, but the restored database needs a stanza of its own", origin, now)
 	}
-	restoreDroppedDatabase(t, r)
+	t.Run("DroppedDatabase", func(t *testing.T) { restoreDroppedDatabase(t, r) })
+	t.Run("StalledArchive", func(t *testing.T) { stallArchive(t, r, now[len(now)-1]) })
 }
 
 // restoreDroppedDatabase needs an idle server, on which the drop has the first commit after the time.
