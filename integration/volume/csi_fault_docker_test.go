@@ -51,6 +51,7 @@ func (c cloud) refusedResize(t *testing.T, _ *harness.Site) {
 		refusal := c.user.Expect(t, "shoal volume "+command+" 2>&1", 1, "the size exceeds the quota", "to withdraw it")
 		c.run(t, regexp.MustCompile(`shoal volume resize [^']+`).FindString(refusal))
 	}
+	c.user.Expect(t, "shoal volume resize quota 640M 2>&1", 1, "the size exceeds the quota")
 	end()
 	if got := c.run(t, "shoal volume resize quota 640M >/dev/null && "+size); got != "6" {
 		t.Errorf("when the resize returns, the file system has %s times 100 MB", got)
