@@ -15,6 +15,8 @@ GO := env HOME='$(OWN_HOME)' '$(shell works() { HOME='$(OWN_HOME)' "$$1" list -m
 endif
 VERSION := $(shell sed -n 's/^var version = "\(.*\)"/\1/p' main.go)
 LDFLAGS := -s -w -X main.version=$(VERSION)
+# Commands in tests must not reach the developer's own cluster.
+unexport SHOAL_HOST
 # Programs and tests are compiled in one way, so that they share what is compiled.
 # Git does not tell root of a checkout that is somebody else's, and go build would fail.
 export CGO_ENABLED := 0
