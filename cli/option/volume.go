@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/docker/go-units"
+
+	"shoal/internal/timeutil"
 )
 
 var sizePattern = regexp.MustCompile(`^(\d+(?:\.\d+)?) ?(?:([kmgtp])i?)?b?$`)
@@ -34,25 +36,7 @@ func VolumeSize(text string) (int64, error) {
 }
 
 // LongDuration parses a duration of 0 or more that may start with days, such as 1d12h.
-func LongDuration(text string) (time.Duration, error) {
-	invalid := errors.New(`must be a duration such as "30s", "6h" or "7d"`)
-	var days uint64
-	if before, after, ok := strings.Cut(text, "d"); ok {
-		var err error
-		if days, err = strconv.ParseUint(before, 10, 16); err != nil {
-			return 0, invalid
-		}
-		if text = after; text == "" {
-			text = "0"
-		}
-	}
-	d, err := time.ParseDuration(text)
-	total := d + time.Duration(days)*24*time.Hour //nolint:gosec // 16 bits
-	if err != nil || d < 0 || total < 0 {
-		return 0, invalid
-	}
-	return total, nil
-}
+func LongDuration(text string) (time.Duration, error) { return timeutil.ParseDuration(text) }
 
 // Owner checks a numeric UID[:GID]. Names would have to be looked up in the image.
 func Owner(text string) (string, error) {

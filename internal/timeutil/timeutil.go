@@ -1,4 +1,4 @@
-// Package timeutil reads time zones and writes durations for policies and schedules.
+// Package timeutil reads time zones, and reads and writes durations and times.
 package timeutil
 
 import (
