@@ -22,6 +22,8 @@ func (c *nodeClient) usageHandlers() authz.Handlers {
 		}),
 		"GET /shoal/v1/usage/nodes/{id}/history":    serveUsage(c, nodeHistory),
 		"GET /shoal/v1/usage/services/{id}/history": serveUsage(c, serviceHistory),
+		"GET /shoal/v1/usage/figures":               serveFigures(c, readFigures),
+		"GET /shoal/v1/usage/requests":              serveFigures(c, readRequestLog),
 	}
 }
 

@@ -26,3 +26,13 @@ func (c *Client) NodeUsageHistory(ctx context.Context, ref string) (usage.Histor
 func (c *Client) ServiceUsageHistory(ctx context.Context, ref string) (usage.History, error) {
 	return get[usage.History](ctx, c, objectPath("usage/services", ref)+"/history")
 }
+
+// Figures returns the requests and the usage in a range of the last week, as a series and as totals.
+func (c *Client) Figures(ctx context.Context, q usage.Query) (usage.Figures, error) {
+	return get[usage.Figures](ctx, c, prefix+"/usage/figures?"+q.Values().Encode())
+}
+
+// RequestLog returns failed and slow requests from all proxies.
+func (c *Client) RequestLog(ctx context.Context, q usage.LogQuery) (usage.RequestLog, error) {
+	return get[usage.RequestLog](ctx, c, prefix+"/usage/requests?"+q.Values().Encode())
+}

@@ -1,7 +1,10 @@
 package usage
 
-// Host is the memory and disk space of a whole node, in bytes.
+// Host is the CPU usage of a whole node, and its memory and disk space in bytes.
 type Host struct {
+	// CPUs is 0 if NanoCPUs is unknown.
+	CPUs            int64 `json:"cpus,omitempty"`
+	NanoCPUs        int64 `json:"nanoCPUs,omitempty"` // mean of the last Resolution
 	MemoryTotal     int64 `json:"memoryTotal,omitempty"`
 	MemoryAvailable int64 `json:"memoryAvailable,omitempty"`
 	// Disks are the file systems of the engine's data root and the state directory, each listed once.

@@ -1,5 +1,5 @@
 // Package usage declares the measurements that nodes take of their tasks and load
-// balancers. They are held in memory and never enter the Raft log.
+// balancers. They stay on those nodes, and never enter the Raft log.
 package usage
 
 import "time"

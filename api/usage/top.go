@@ -40,7 +40,7 @@ type ServiceUsage struct {
 	// Mean is the usage per task, or nil if no task has a sample.
 	Mean  *Amount `json:",omitempty"`
 	Tasks []TaskUsage
-	// Suggested is a reservation that fits the last hour, or nil if Observed is less than
+	// Suggested is a reservation that fits the last week, or nil if Observed is less than
 	// MinObserved. A resource that an autoscaling percentage refers to is zero.
 	Suggested *Amount `json:",omitempty"`
 	Observed  time.Duration

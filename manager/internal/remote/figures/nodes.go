@@ -1,0 +1,82 @@
+// Package figures reads the week of requests and usage that each node keeps on its disk, and merges it. It stores nothing.
+package figures
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"shoal/api/usage"
+	"shoal/internal/apierr"
+	"shoal/internal/noderpc"
+	"shoal/manager/binding"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+const (
+	// timeout is how long one node has to read a week.
+	timeout          = 8 * time.Second
+	maxResponseBytes = 16 << 20
+	// nodesAtOnce bounds the responses in the leader's memory.
+	nodesAtOnce = 64
+	// maxServices is how many IDs fit into the header of a call.
+	maxServices = 1500
+)
+
+// Nodes calls the nodes. Its transport accepts a node ID as the host of a URL.
+type Nodes struct{ Transport http.RoundTripper }
+
+// gather passes the responses to add, one at a time, and returns the nodes that gave none.
+func gather[T any](ctx context.Context, n Nodes, v *state.View, call nodeCall, add func(*state.Node, T)) ([]usage.MissingNode, error) {
+	selection, err := json.Marshal(call.selection)
+	if err != nil {
+		return nil, err
+	}
+	path := call.path + "?selection=" + url.QueryEscape(string(selection))
+	var adding sync.Mutex
+	fanout := noderpc.Fanout[*state.Node]{Nodes: call.nodes, Down: binding.Down, Timeout: timeout, AtOnce: nodesAtOnce}
+	replies := noderpc.Each(ctx, fanout, func(ctx context.Context, node *state.Node) (none struct{}, _ error) {
+		result, err := noderpc.Call[T](ctx, n.Transport.RoundTrip, noderpc.Get(node.ID, path), maxResponseBytes)
+		if err != nil {
+			return none, describe(err)
+		}
+		adding.Lock()
+		defer adding.Unlock()
+		add(node, result)
+		return none, nil
+	})
+	var missing []usage.MissingNode
+	for i, node := range call.nodes {
+		if err := replies[i].Err; err != nil {
+			missing = append(missing, usage.MissingNode{ID: node.ID, Name: query.NodeName(v, node.ID), Error: err.Error()})
+		}
+	}
+	return missing, nil
+}
+
+type nodeCall struct {
+	nodes     []*state.Node
+	path      string
+	selection usage.Selection
+}
+
+func describe(err error) error {
+	switch {
+	case noderpc.IsUnreachable(err):
+		return apierr.Unavailable("node is unreachable: %v", err)
+	case noderpc.IsUnsupported(err):
+		return apierr.NotImplemented("node keeps no history; upgrade shoal there")
+	}
+	return err
+}
+
+func warningsOf(v *state.View, node *state.Node, warnings []string) (named []string) {
+	for _, warning := range warnings {
+		named = append(named, "node "+query.NodeName(v, node.ID)+": "+warning)
+	}
+	return named
+}
