@@ -10,7 +10,7 @@ import (
 )
 
 func (w *Worker) newSampler() *usage.Sampler {
-	cfg := usage.Config{Running: w.containers, Traffic: w.Traffic, Requests: w.requests, Log: w.log}
+	cfg := usage.Config{Running: w.containers, Traffic: w.Traffic, Requests: w.requests, Dir: w.cfg.Dir, Log: w.log}
 	cfg.Engine, _ = w.engine.(usage.Engine)
 	if w.cfg.Engine == nil {
 		cfg.Root = "/"

@@ -11,9 +11,22 @@ func (s *Sampler) host() (h usage.Host) {
 	if s.cfg.Dirs == nil {
 		return h
 	}
+	h.CPUs, h.NanoCPUs = s.cpu.current()
 	h.MemoryTotal, h.MemoryAvailable = hostinfo.Memory()
 	h.Disks, h.BootID = Disks(s.cfg.Dirs()...), hostinfo.BootID()
 	return h
+}
+
+// hostSums returns one sample, also of a host that was not measured.
+func hostSums(h usage.Host) usage.HostSums {
+	sums := usage.HostSums{
+		Samples: usage.OneSample(usage.Amount{NanoCPUs: h.NanoCPUs, MemoryBytes: max(h.MemoryTotal-h.MemoryAvailable, 0)}),
+		CPUs:    h.CPUs, MemoryTotalKiB: h.MemoryTotal >> 10,
+	}
+	for _, d := range h.Disks {
+		sums.Add(usage.HostSums{DiskUsedKiB: max(d.Total-d.Free, 0) >> 10, DiskTotalKiB: d.Total >> 10})
+	}
+	return sums
 }
 
 // Disks measures the file systems of dirs, each once. It omits those that cannot be read.

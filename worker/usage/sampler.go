@@ -1,5 +1,5 @@
 // Package usage measures the CPU and memory usage of a node's tasks, keeps the last
-// hour in memory, and serves both to managers.
+// hour in memory and a week on disk, and serves all that to managers.
 //
 // It reads cgroup files, which is far cheaper than asking the engine. Containers
 // whose files it cannot reach are read through the engine, less often.
@@ -53,6 +53,8 @@ type Config struct {
 	Requests func() []usage.Requests
 	// Dirs returns the directories whose file systems are reported. Without it, the host is not measured.
 	Dirs func() []string
+	// Dir is where a week of usage and requests is kept. Without it, only the last hour of tasks is known.
+	Dir string
 	// Root contains proc and sys. If it is empty, the engine is read at the full rate
 	// instead, which suits a fake engine.
 	Root string
@@ -61,9 +63,11 @@ type Config struct {
 
 // Sampler measures the tasks of one node.
 type Sampler struct {
-	cfg   Config
-	store store
-	wake  chan struct{}
+	cfg      Config
+	store    store
+	wake     chan struct{}
+	cpu      hostCPU
+	recorder *recorder // nil without Config.Dir
 
 	cgroups      map[Container]*cgroup // owned by Run
 	engineDue    time.Time             // owned by Run
@@ -74,7 +78,11 @@ type Sampler struct {
 // New returns a sampler, which measures nothing until Run is called.
 func New(cfg Config) *Sampler {
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
-	return &Sampler{cfg: cfg, store: store{series: map[string]*series{}}, wake: make(chan struct{}, 1)}
+	s := &Sampler{cfg: cfg, store: store{series: map[string]*series{}}, wake: make(chan struct{}, 1)}
+	if cfg.Dir != "" {
+		s.recorder = newRecorder(cfg)
+	}
+	return s
 }
 
 // Wake must be called when Config.Running may have gained a container. It does not block.
@@ -82,10 +90,13 @@ func (s *Sampler) Wake() {
 	wakeup.Send(s.wake)
 }
 
-// Run samples until ctx ends. It runs no timer while there is no container.
+// Run samples until ctx ends. While there is no container, it measures only the host.
 func (s *Sampler) Run(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
+	if s.recorder != nil {
+		background.Go(func() { s.record(ctx) })
+	}
 	for {
 		var tick <-chan time.Time
 		wake := s.wake

@@ -126,7 +126,7 @@ func TestHistoryKeepsAnHour(t *testing.T) {
 		now := time.Now()
 		n.set()
 		want := usage.Profile{MilliCPUs: map[int64]int{130: maxPoints}, PeakMemory: 1 << 20, Observed: time.Hour}
-		if diff := cmp.Diff(want, n.store.profiles(now)["web"]); diff != "" {
+		if diff := cmp.Diff(want, n.profiles(now)["web"]); diff != "" {
 			t.Errorf("profile (-want +got):\n%s", diff)
 		}
 		n.expect(t, 30*time.Minute)

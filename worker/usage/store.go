@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/api/usage"
+	"shoal/worker/usage/internal/archive"
 )
 
 // maxEnded bounds the history of a node whose tasks crash or finish in quick
@@ -97,8 +98,25 @@ func (s *store) history(serviceID string, now time.Time) []usage.Series {
 	return all
 }
 
-// profiles digests the samples by service.
-func (s *store) profiles(now time.Time) map[string]usage.Profile {
+// interval returns the usage of each task in the interval that begins at start, by service ID.
+func (s *store) interval(start time.Time) map[string][]usage.Amount {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	tasks := map[string][]usage.Amount{}
+	wanted := intervalOf(start)
+	for _, t := range s.series {
+		for _, p := range t.points[max(len(t.points)-2, 0):] { // the next interval may have begun
+			if p.interval == wanted {
+				sample := p.sample()
+				tasks[t.serviceID] = append(tasks[t.serviceID], usage.Amount{NanoCPUs: sample.NanoCPUs, MemoryBytes: sample.MemoryBytes})
+			}
+		}
+	}
+	return tasks
+}
+
+// profiles digests the samples from since on, by service.
+func (s *store) profiles(since, now time.Time) map[string]usage.Profile {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	profiles := map[string]usage.Profile{}
@@ -113,7 +131,10 @@ func (s *store) profiles(now time.Time) map[string]usage.Profile {
 		}
 		for _, p := range t.points {
 			sample := p.sample()
-			profile.MilliCPUs[bucket(sample.NanoCPUs)]++
+			if sample.Time.Before(since) {
+				continue
+			}
+			profile.MilliCPUs[archive.CPUBucket(sample.NanoCPUs)]++
 			profile.PeakMemory = max(profile.PeakMemory, sample.MemoryBytes)
 			if seen := &observed[t.serviceID][int(p.interval)%maxPoints]; !*seen {
 				*seen = true
@@ -123,13 +144,4 @@ func (s *store) profiles(now time.Time) map[string]usage.Profile {
 		profiles[t.serviceID] = profile
 	}
 	return profiles
-}
-
-// bucket returns thousandths of a CPU, rounded up to two significant digits.
-func bucket(nanoCPUs int64) int64 {
-	step := int64(1e6)
-	for nanoCPUs > 100*step {
-		step *= 10
-	}
-	return (nanoCPUs + step - 1) / step * step / 1e6
 }
