@@ -32,7 +32,7 @@ func (w *Worker) addIngress(c *network.Config) (err error) {
 	w.ingress, err = ingress.New(ingress.Config{
 		NodeID: w.cfg.NodeID, StateDir: w.cfg.Dir, RunDir: w.cfg.IngressDir, DashboardHosts: w.cfg.DashboardHosts,
 		Applied: c.Applied, Busy: w.busy, HasSession: w.hasSession.Load, ReachesAny: w.reachesAny,
-		Wake: w.cfg.Wake, Log: w.log, Registerer: w.cfg.Registerer,
+		Wake: w.cfg.Wake, Record: w.recordRequests, Log: w.log, Registerer: w.cfg.Registerer,
 	})
 	if err != nil {
 		return err

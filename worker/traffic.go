@@ -33,6 +33,8 @@ func (w *Worker) requests() []usage.Requests {
 	return w.ingress.Requests()
 }
 
+func (w *Worker) recordRequests(b usage.Batch) { w.sampler.RecordRequests(b) }
+
 // configure completes the networking of a task's running container. The executor
 // calls it before it reports the task as running, so no node sends to it yet.
 func (w *Worker) configure(t assignment.Task, c *engine.Container) ([]netip.Addr, error) {

@@ -184,12 +184,13 @@ func (h *helper) handle(r request) response {
 		Spec: h.spec, Draining: h.draining, Report: h.proxy.Report(), Requests: h.proxy.TakeRequests(), Busy: h.proxy.BusyTasks(),
 		Isolated: h.proxy.Isolated(),
 		Excluded: h.proxy.Excluded(),
+		Batch:    h.proxy.NextBatch(r.Stored),
 	}
 }
 
 func (h *helper) drain() {
 	err := h.proxy.Shutdown(context.Background())
-	<-time.After(2 * pollInterval) // for the daemon to collect the last counts
+	<-time.After(3 * pollInterval) // for the daemon to store one batch, and to collect the last counts
 	h.exit <- err
 }
 

@@ -33,9 +33,10 @@ type process struct {
 	responses chan response
 	calledAt  atomic.Pointer[time.Time] // while a response is due
 
-	table *proxy.Table  // that it has
-	drain time.Duration // that it was told
-	last  response
+	table   *proxy.Table  // that it has
+	drain   time.Duration // that it was told
+	last    response
+	batches batches
 }
 
 func dial(socket string) (*process, error) {

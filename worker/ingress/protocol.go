@@ -20,6 +20,8 @@ type request struct {
 	Drain time.Duration `json:",omitempty"`
 	// MayBeIsolated says that the daemon has no session with a manager, or no working path to the nodes of the tasks.
 	MayBeIsolated bool `json:",omitempty"`
+	// Stored is the ID of the last batch that the daemon has stored.
+	Stored string `json:",omitempty"`
 }
 
 type response struct {
@@ -32,6 +34,7 @@ type response struct {
 	Busy     []string         `json:",omitempty"` // see proxy.Proxy.BusyTasks
 	Isolated bool             `json:",omitempty"` // see proxy.Proxy.Isolated
 	Excluded bool             `json:",omitempty"` // see proxy.Proxy.Excluded
+	Batch    *usage.Batch     `json:",omitempty"` // see proxy.Proxy.NextBatch
 }
 
 // spec is what cannot change without a new process.

@@ -78,12 +78,15 @@ func (s *Supervisor) update(ctx context.Context) {
 
 func (s *Supervisor) call(ctx context.Context, p *process, r request) {
 	r.MayBeIsolated = s.mayBeIsolated()
+	r.Stored = p.batches.stored()
 	got, err := p.call(r, s.timeout)
 	if err != nil {
 		s.drop(ctx, p, err)
 		return
 	}
 	s.requests.add(got.Requests, time.Now())
+	s.store(&p.batches, got.Batch)
+	got.Batch = nil
 	p.last = got
 }
 

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/api/assignment"
+	"shoal/api/usage"
 	"shoal/internal/backoff"
 	"shoal/internal/metric"
 	"shoal/internal/wakeup"
@@ -52,7 +53,9 @@ type Config struct {
 	// ReachesAny reports whether the data path to one of these other nodes works. It must not block. Optional.
 	ReachesAny func(nodeIDs map[string]bool) bool
 	// Wake asks the leader to start a task of a sleeping service. Optional.
-	Wake       func(ctx context.Context, serviceID string) error
+	Wake func(ctx context.Context, serviceID string) error
+	// Record stores the requests of routes. It must recognize a repeated batch that an earlier daemon has stored. Optional.
+	Record     func(usage.Batch)
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // none
 }

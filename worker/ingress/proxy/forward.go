@@ -102,10 +102,11 @@ func (x *exchange) rewrite(req *httputil.ProxyRequest) {
 func (x *exchange) setForwarded(h http.Header) {
 	for name := range h {
 		alias := cgiAlias(name)
-		if (!x.trusted || alias != name) && (strings.HasPrefix(alias, "X-Forwarded-") || alias == "X-Real-Ip") {
+		if (!x.trusted || alias != name) && (strings.HasPrefix(alias, "X-Forwarded-") || alias == "X-Real-Ip" || alias == requestIDHeader) {
 			delete(h, name)
 		}
 	}
+	h[requestIDHeader] = x.id
 	scheme, port := "http", "80"
 	if x.secure {
 		scheme, port = "https", "443"
@@ -240,6 +241,9 @@ func (x *exchange) modifyResponse(res *http.Response) error {
 		x.compress(res)
 	}
 	x.finishHeader(res.StatusCode, res.Header)
+	if x.stream {
+		x.record() // it may stay open for days
+	}
 	if r := x.route; r.Sticky && r.cookie(x.in) != x.backend.cookie {
 		cookie := http.Cookie{
 			Name: r.pool.cookieName, Value: x.backend.cookie, Path: "/", HttpOnly: true, Secure: x.secure, SameSite: http.SameSiteLaxMode,
@@ -261,6 +265,7 @@ func (x *exchange) fail(_ http.ResponseWriter, _ *http.Request, err error) {
 		x.refuse(int(x.body.failure.Load()))
 	default:
 		x.isExcluded = errors.Is(err, errNoTask) && x.route.pool.refuseExcluded(time.Now())
+		x.gatewayReason = gatewayReason(err)
 		x.refuse(gatewayStatus(err))
 	}
 }

@@ -102,6 +102,7 @@ func (x *exchange) failAuth(err error) {
 		x.refuse(statusClientClosed)
 		return
 	}
+	x.gatewayReason = "the authentication service failed"
 	x.refuse(gatewayStatus(err))
 	x.route.outcomes.add(true)
 }

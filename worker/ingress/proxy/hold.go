@@ -43,6 +43,7 @@ func (x *exchange) send(out *http.Request) (*http.Response, error) {
 		if wake && x.proxy.wake != nil {
 			x.proxy.wake(tasks.id)
 		}
+		x.wasHeld = true
 		x.failed = nil // the tasks are starting
 		err = backoff.Pause(out.Context(), holdPoll)
 		tasks.release()

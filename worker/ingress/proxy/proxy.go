@@ -54,6 +54,7 @@ type Proxy struct {
 	buffers   bufferPool
 	index     atomic.Pointer[index]
 	health    health
+	journal   *journal
 
 	rates      rateLimiter
 	spool      spool
@@ -69,7 +70,7 @@ type Proxy struct {
 
 // New returns a proxy that has no routes, and fails its health check until the first Set.
 func New(cfg Config) *Proxy {
-	p := &Proxy{wake: cfg.Wake, clients: newClients(), passwords: newPasswordChecker()}
+	p := &Proxy{wake: cfg.Wake, clients: newClients(), passwords: newPasswordChecker(), journal: newJournal()}
 	p.spool.tempFile = cfg.TempFile
 	p.spool.diskByOwner = map[string]int64{}
 	p.anonymous = sync.OnceValues(selfSigned)

@@ -25,6 +25,8 @@ type exchange struct {
 	w         http.ResponseWriter
 	in        *http.Request
 	startedAt time.Time
+	id        []string  // the value of X-Request-Id, which headers share
+	drawnID   [1]string // saves an allocation for id
 
 	peer, client netip.Addr
 	trusted      bool // the peer is a trusted proxy
@@ -58,10 +60,15 @@ type exchange struct {
 	compressed *compressedBody // may be nil
 	isCall     bool            // a gRPC call, which is counted when its trailer has arrived
 	succeeded  bool            // it was counted as a success when its header arrived
+
+	headerLatency       time.Duration // from its arrival to the response header
+	gatewayReason       string        // why the proxy has responded with a server error
+	wasHeld, isRecorded bool
 }
 
 func (p *Proxy) handle(w http.ResponseWriter, req *http.Request) {
 	x := &exchange{proxy: p, index: p.index.Load(), w: w, in: req, startedAt: time.Now(), host: hostName(req.Host)}
+	x.assignID()
 	if req.URL.Path == ingress.HealthPath {
 		x.health()
 		return
@@ -71,6 +78,7 @@ func (p *Proxy) handle(w http.ResponseWriter, req *http.Request) {
 	if x.index.Settings.AccessLog && p.accessLog != nil {
 		defer x.log()
 	}
+	defer x.record()
 	if token := x.challengeToken(); token != "" {
 		x.respond(http.StatusOK, token+"."+x.index.Thumbprint)
 		return
@@ -192,9 +200,8 @@ func (x *exchange) log() {
 	if x.backend != nil {
 		task = x.backend.id
 	}
-	path, _, _ := strings.Cut(x.in.URL.EscapedPath(), ";") // such as ;jsessionid=
 	clip := func(text string) string { return text[:min(len(text), 1024)] }
-	x.proxy.accessLog.Info("request", "client", x.client, "method", clip(x.in.Method), "host", clip(x.host), "path", clip(path),
+	x.proxy.accessLog.Info("request", "client", x.client, "method", clip(x.in.Method), "host", clip(x.host), "path", clip(x.loggedPath()),
 		"protocol", x.in.Proto, "https", x.secure, "status", x.status, "seconds", time.Since(x.startedAt).Seconds(),
-		"service", service, "task", task)
+		"service", service, "task", task, "id", x.id[0])
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"shoal/api/ingress"
 )
@@ -74,6 +75,7 @@ func (x *exchange) replaceErrorPage(res *http.Response) {
 
 // finishHeader completes every response.
 func (x *exchange) finishHeader(status int, h http.Header) {
+	x.returnID(h)
 	if x.route != nil && x.status == 0 {
 		x.addCORS(h)
 		setHeaders(h, x.route.ResponseHeaders)
@@ -83,6 +85,7 @@ func (x *exchange) finishHeader(status int, h http.Header) {
 		}
 	}
 	x.status = status
+	x.headerLatency = time.Since(x.startedAt)
 	// To reuse an HTTP/1 connection, net/http would discard the rest of the upload, which the task may still want.
 	mustReconnect := x.uploading() || x.isLeaving || x.proxy.closing.Err() != nil
 	if status != http.StatusSwitchingProtocols && mustReconnect {

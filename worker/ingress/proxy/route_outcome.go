@@ -15,6 +15,7 @@ const abandonTime = time.Second
 // routeOutcomes counts the requests of a route by what their clients got. Unlike the counts
 // of revisions, it ignores the attempts that a retry has hidden.
 type routeOutcomes struct {
+	match               string // of the route
 	successes, failures atomic.Uint64
 	stalled             atomic.Int32
 }
@@ -52,7 +53,7 @@ func (p *pool) setRoutes(routes []ingress.Route) []*routeOutcomes {
 	list := make([]*routeOutcomes, len(routes))
 	for i, r := range routes {
 		match := r.Match()
-		list[i] = cmp.Or(old[match], p.outcomes[match], &routeOutcomes{})
+		list[i] = cmp.Or(old[match], p.outcomes[match], &routeOutcomes{match: match})
 		p.outcomes[match] = list[i]
 	}
 	return list
