@@ -96,7 +96,7 @@ func TestTopTables(t *testing.T) {
 	respondWith(f, map[string]any{
 		"/usage/nodes": []usage.NodeUsage{
 			{Name: "h1", Host: &usage.Host{
-				MemoryTotal: 1 << 30, MemoryAvailable: 256 << 20, Disks: []usage.Disk{{Total: 10 << 30, Free: 1 << 30}, {Total: 2, Free: 1}},
+				CPUs: 2, NanoCPUs: 19e8, MemoryTotal: 1 << 30, MemoryAvailable: 256 << 20, Disks: []usage.Disk{{Total: 10 << 30, Free: 1 << 30}, {Total: 2, Free: 1}},
 			}, Tasks: 2, Sampled: 2, Used: amount(500, 256), Reserved: *amount(1000, 512), Capacity: *amount(2000, 1024)},
 			{Name: "h2", Tasks: 1, Error: "node is down", Capacity: *amount(2000, 1024)},
 		},
@@ -109,9 +109,9 @@ func TestTopTables(t *testing.T) {
 			},
 		},
 	})
-	expectTable(t, f, "node top", `NODE TASKS CPU RESERVED LIMITS CAPACITY MEMORY RESERVED LIMITS CAPACITY HOST MEMORY DISK
-		h1 2 0.50 (25%) 1.00 (50%) 0.00 (0%) 2.00 256MiB (25%) 512MiB (50%) 0B (0%) 1GiB 768MiB (75%) 9GiB (90%)
-		h2 1 (0 sampled) unknown 0.00 (0%) 0.00 (0%) 2.00 unknown 0B (0%) 0B (0%) 1GiB unknown unknown`, "no usage from h2: node is down")
+	expectTable(t, f, "node top", `NODE TASKS CPU RESERVED LIMITS CAPACITY MEMORY RESERVED LIMITS CAPACITY HOST CPU HOST MEMORY DISK
+		h1 2 0.50 (25%) 1.00 (50%) 0.00 (0%) 2.00 256MiB (25%) 512MiB (50%) 0B (0%) 1GiB 1.90 (95%) 768MiB (75%) 9GiB (90%)
+		h2 1 (0 sampled) unknown 0.00 (0%) 0.00 (0%) 2.00 unknown 0B (0%) 0B (0%) 1GiB unknown unknown unknown`, "no usage from h2: node is down")
 	expectTable(t, f, "service top new web", `NAME NODE TASKS CPU/TASK RESERVED LIMIT MEMORY/TASK RESERVED LIMIT SUGGESTED
 		new 0 - - - - - - too little data (2 of 5 min)
 		web 2 (1 sampled) 0.25 (25%) 1.00 - 32MiB (50%) 64MiB - 0.30 CPUs, 64MiB

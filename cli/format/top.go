@@ -18,7 +18,7 @@ type NodeTopRow struct {
 	ID                                                   string
 	Memory, MemoryCapacity, MemoryLimits, MemoryReserved string
 	Name, Tasks                                          string
-	HostMemory, Disk                                     string
+	HostCPU, HostMemory, Disk                            string
 }
 
 // WriteNodeTop prints `node top`. The format "json" prints the API's objects.
@@ -35,6 +35,7 @@ func WriteNodeTop(w io.Writer, format string, nodes []usage.NodeUsage) error {
 			CPUReserved: cpu(n.Reserved.NanoCPUs), CPULimits: cpu(n.Limits.NanoCPUs), CPUCapacity: cpus(n.Capacity.NanoCPUs),
 			MemoryReserved: memory(n.Reserved.MemoryBytes), MemoryLimits: memory(n.Limits.MemoryBytes), MemoryCapacity: memorySize(n.Capacity.MemoryBytes),
 		}
+		rows[i].HostCPU = hostCPU(n.Host)
 		rows[i].HostMemory, rows[i].Disk = hostUsage(n.Host)
 		if n.Used != nil {
 			rows[i].CPU, rows[i].Memory = cpu(n.Used.NanoCPUs), memory(n.Used.MemoryBytes)
@@ -42,13 +43,20 @@ func WriteNodeTop(w io.Writer, format string, nodes []usage.NodeUsage) error {
 	}
 	return Write(w, Table{
 		Default: "{{.Name}}\t{{.Tasks}}\t{{.CPU}}\t{{.CPUReserved}}\t{{.CPULimits}}\t{{.CPUCapacity}}\t{{.Memory}}\t{{.MemoryReserved}}\t{{.MemoryLimits}}\t{{.MemoryCapacity}}" +
-			"\t{{.HostMemory}}\t{{.Disk}}",
+			"\t{{.HostCPU}}\t{{.HostMemory}}\t{{.Disk}}",
 		Headers: map[string]string{
 			"ID": "ID", "Name": "NODE", "Tasks": "TASKS", "CPU": "CPU", "CPUReserved": "RESERVED", "CPULimits": "LIMITS", "CPUCapacity": "CAPACITY",
 			"Memory": "MEMORY", "MemoryReserved": "RESERVED", "MemoryLimits": "LIMITS", "MemoryCapacity": "CAPACITY",
-			"HostMemory": "HOST MEMORY", "Disk": "DISK",
+			"HostCPU": "HOST CPU", "HostMemory": "HOST MEMORY", "Disk": "DISK",
 		},
 	}, format, false, rows)
+}
+
+func hostCPU(h *usage.Host) string {
+	if h == nil || h.CPUs == 0 {
+		return unknownUsage
+	}
+	return share(cpus(h.NanoCPUs), h.NanoCPUs, h.CPUs*1e9)
 }
 
 // hostUsage formats the memory that a host uses, and the used space of its fullest disk.

@@ -3,36 +3,44 @@ package node
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"shoal/api/client"
+	"shoal/api/usage"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/internal/figures"
 )
 
 func nodeTop(s *command.Shell) *command.Command {
 	var (
 		template string
+		since    time.Time
 		f        = &command.Flags{}
 	)
+	figures.AddSince(f, &since, "Show means and peaks since a timestamp or a duration such as 1h or 7d")
 	f.AddFormat(&template)
 	return &command.Command{
 		Name: "top", Operands: "[OPTIONS] [NODE...]", Short: "Show the CPU and memory usage of nodes",
 		Long: "Adds up the usage, reservations and limits of each node's tasks. Percentages refer to the node's capacity.\n" +
-			"HOST MEMORY includes all processes, and DISK is the fuller of the engine's and shoal's file systems.\n" +
+			"HOST CPU and HOST MEMORY include all processes, and DISK is the fuller of the engine's and shoal's file systems.\n" +
 			"'shoal service top' suggests reservations.",
 		Flags: f, Max: -1, Completes: "node",
-		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
-			return runNodeTop(ctx, s, api, template, args)
+		Run: s.Connected(func(ctx context.Context, api *client.Client, refs []string) (err error) {
+			for i, ref := range refs {
+				if refs[i], err = command.NodeRef(ctx, api, ref); err != nil {
+					return err
+				}
+			}
+			if !since.IsZero() {
+				return runNodeTopSince(ctx, s, api, template, usage.Query{Nodes: refs, Since: since})
+			}
+			return runNodeTop(ctx, s, api, template, refs)
 		}),
 	}
 }
 
-func runNodeTop(ctx context.Context, s *command.Shell, api *client.Client, template string, refs []string) (err error) {
-	for i, ref := range refs {
-		if refs[i], err = command.NodeRef(ctx, api, ref); err != nil {
-			return err
-		}
-	}
+func runNodeTop(ctx context.Context, s *command.Shell, api *client.Client, template string, refs []string) error {
 	nodes, err := api.NodeUsage(ctx, refs...)
 	if err != nil {
 		return err
@@ -44,4 +52,13 @@ func runNodeTop(ctx context.Context, s *command.Shell, api *client.Client, templ
 	}
 	s.Report(nodes)
 	return format.WriteNodeTop(s.Out, template, nodes)
+}
+
+func runNodeTopSince(ctx context.Context, s *command.Shell, api *client.Client, template string, q usage.Query) error {
+	all, err := figures.Fetch(ctx, s, api, q)
+	if err != nil {
+		return err
+	}
+	s.Report(all.Nodes)
+	return figures.WriteNodes(s.Out, template, all.Nodes)
 }

@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"shoal/api/client"
 	"shoal/api/ingress"
+	"shoal/api/usage"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/internal/figures"
 )
 
 // Command returns `shoal route`.
@@ -23,15 +26,20 @@ func Command(s *command.Shell) *command.Command {
 	}
 	return &command.Command{
 		Name: "route", Short: "Manage HTTP routes and their certificates", Long: help.String(),
-		Commands: []*command.Command{list(s), settings(s), sharedOptions(s), maintenance(s), authority(s)},
+		Commands: []*command.Command{list(s), logs(s), settings(s), sharedOptions(s), maintenance(s), authority(s)},
 	}
 }
 
 func list(s *command.Shell) *command.Command {
 	l, f := command.NewList("URLs", "host", "service")
+	var since time.Time
+	figures.AddSince(f, &since, "Show the requests since a timestamp or a duration such as 1d, and when routes were failing")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List routes with their tasks and certificates", Flags: f,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
+			if !since.IsZero() {
+				return listRequests(ctx, s, api, l, since)
+			}
 			status, err := api.ListRoutes(ctx)
 			if err != nil {
 				return err
@@ -46,6 +54,19 @@ func list(s *command.Shell) *command.Command {
 			return err
 		}),
 	}
+}
+
+func listRequests(ctx context.Context, s *command.Shell, api *client.Client, l *command.ListFlags, since time.Time) error {
+	all, err := figures.Fetch(ctx, s, api, usage.Query{Since: since})
+	if err != nil {
+		return err
+	}
+	filter := l.Filter.Value()
+	routes := slices.DeleteFunc(all.Routes, func(r usage.RouteFigures) bool {
+		return !filter.FuzzyMatch("host", usage.RouteHost(r.Route)) || !filter.FuzzyMatch("service", r.Service)
+	})
+	s.Report(routes)
+	return figures.WriteRoutes(s.Out, l.Format, l.Quiet, routes)
 }
 
 func authority(s *command.Shell) *command.Command {
