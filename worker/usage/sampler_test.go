@@ -21,15 +21,18 @@ import (
 type node struct {
 	*Sampler
 	fake *engine.Fake
+	stop func()
 
 	mu      sync.Mutex
 	running []Container
 	lists   int
 }
 
-func startNode(t *testing.T, root string) *node {
+func startNode(t *testing.T, root string) *node { return startNodeIn(t, root, "") }
+
+func startNodeIn(t *testing.T, root, dir string) *node {
 	n := &node{fake: engine.NewFake("web")}
-	n.Sampler = New(Config{Engine: n.fake, Root: root, Log: slog.New(slog.DiscardHandler), Running: func() []Container {
+	n.Sampler = New(Config{Engine: n.fake, Root: root, Dir: dir, Log: slog.New(slog.DiscardHandler), Running: func() []Container {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.lists++
@@ -38,7 +41,8 @@ func startNode(t *testing.T, root string) *node {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = n.Run(ctx) })
-	t.Cleanup(func() { cancel(); running.Wait() })
+	n.stop = func() { cancel(); running.Wait() }
+	t.Cleanup(n.stop)
 	synctest.Wait()
 	return n
 }
