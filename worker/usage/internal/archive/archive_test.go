@@ -122,6 +122,18 @@ func TestFewFailuresAreNoPeriod(t *testing.T) {
 	}
 }
 
+func TestScatteredErrorsDoNotHideAnOutage(t *testing.T) {
+	a := open(t.TempDir())
+	b := usage.Batch{Minutes: []usage.RouteMinute{minute(monday, "web", 50, 50)}}
+	for i := range 2 * maxPeriods {
+		b.Minutes = append(b.Minutes, minute(monday.Add(time.Duration(2+2*i)*time.Minute), "web", 1, 1))
+	}
+	a.AddBatch(b)
+	if got := figures(t, a, monday, 24*time.Hour, time.Hour).Routes[0].Failing; len(got) != maxPeriods || got[0].Failures != 50 {
+		t.Errorf("%d periods, from %+v", len(got), got[0])
+	}
+}
+
 func TestRepeatedBatchIsStoredOnce(t *testing.T) {
 	dir := t.TempDir()
 	b := usage.Batch{

@@ -13,9 +13,9 @@ import (
 )
 
 // writeWeek records services with three tasks and a busy route each. Hours that are rewritten anyway get only a record per step.
-func writeWeek(a *Archive, services int) {
-	end := monday.Add(usage.Week)
-	for at, step := monday, usage.CoarseStep; at.Before(end); at = at.Add(step) {
+func writeWeek(a *Archive, start time.Time, services int) {
+	end := start.Add(usage.Week)
+	for at, step := start, usage.CoarseStep; at.Before(end); at = at.Add(step) {
 		if end.Sub(at) <= time.Hour {
 			step = usage.Resolution
 		} else if end.Sub(at) <= usage.FineHours*time.Hour {
@@ -72,7 +72,7 @@ func watchHeap() (stop func() (peakMiB float64)) {
 // and the peak during the hourly maintenance and queries for all services.
 func BenchmarkWeek(b *testing.B) {
 	dir := b.TempDir()
-	writeWeek(open(dir), 100)
+	writeWeek(open(dir), monday, 100)
 	now := monday.Add(usage.Week)
 	runtime.GC()
 	baseline := heapMiB()

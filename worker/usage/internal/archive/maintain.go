@@ -55,13 +55,13 @@ func (a *Archive) isRewritten(hour time.Time) bool {
 }
 
 // mergeInto holds one step at a time. Records come nearly in order, and one that is late only costs a line.
-func mergeInto(step time.Duration) func(hourfile.File, *hourfile.Lines) {
-	return func(f hourfile.File, out *hourfile.Lines) {
+func mergeInto(step time.Duration) hourfile.Converter {
+	return func(f hourfile.File, write func([]byte)) {
 		merged := map[recordKey]*record{}
 		flushBefore := func(end time.Time) {
 			for key, r := range merged {
 				if r.time().Before(end) {
-					out.Add(r.encode())
+					write(r.encode())
 					delete(merged, key)
 				}
 			}
@@ -96,7 +96,7 @@ func (a *Archive) thinRequests(now time.Time) error {
 	return nil
 }
 
-func thin(f hourfile.File, out *hourfile.Lines) {
+func thin(f hourfile.File, write func([]byte)) {
 	type kind struct {
 		usage.RouteKey
 		status int
@@ -120,6 +120,6 @@ func thin(f hourfile.File, out *hourfile.Lines) {
 		kept = append(kept, &r)
 	})
 	for _, r := range kept {
-		out.Add(encodeRequest(*r))
+		write(encodeRequest(*r))
 	}
 }

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,7 +15,7 @@ import (
 	"shoal/worker/usage/internal/hourfile"
 )
 
-// maxPeriods is how many of a route's periods of failure are reported. They are the newest.
+// maxPeriods is how many of a route's periods of failure are reported, so that a week of scattered errors stays small.
 const maxPeriods = 100
 
 func anyService(string) bool { return true }
@@ -117,8 +118,7 @@ func (s *summation) addFile(f hourfile.File) (isIntact bool) {
 	})
 	for key, minutes := range byRoute {
 		route := s.routes[key]
-		periods := usage.JoinPeriods(append(route.Failing, minutes.failing(hour, step)...))
-		route.Failing = periods[max(len(periods)-maxPeriods, 0):]
+		route.Failing = worstPeriods(usage.JoinPeriods(append(route.Failing, minutes.failing(hour, step)...)))
 	}
 	return isIntact
 }
@@ -148,6 +148,15 @@ func (o *outcomes) failing(hour time.Time, step time.Duration) (periods []usage.
 			since := hour.Add(time.Duration(i) * time.Minute)
 			periods = append(periods, usage.FailurePeriod{Since: since, Until: since.Add(step), Requests: minute.requests, Failures: minute.failures})
 		}
+	}
+	return periods
+}
+
+// worstPeriods drops those with the fewest failures, except for the last, which the next hour may continue.
+func worstPeriods(periods []usage.FailurePeriod) []usage.FailurePeriod {
+	for len(periods) > maxPeriods {
+		least := slices.MinFunc(periods[:len(periods)-1], func(a, b usage.FailurePeriod) int { return cmp.Compare(a.Failures, b.Failures) })
+		periods = slices.DeleteFunc(periods, func(p usage.FailurePeriod) bool { return p == least })
 	}
 	return periods
 }

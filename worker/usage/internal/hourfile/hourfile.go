@@ -3,6 +3,7 @@
 package hourfile
 
 import (
+	"bufio"
 	"errors"
 	"io"
 	"io/fs"
@@ -11,14 +12,13 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"shoal/internal/durable"
 )
 
 const (
-	nameLayout = "2006-01-02T15" // in UTC
-	batchMark  = '#'             // begins a line with the ID of the batch that precedes it
-	formMark   = '='             // begins the first line of a file that was rewritten
+	nameLayout    = "2006-01-02T15" // in UTC
+	temporaryName = "rewrite.tmp"
+	batchMark     = '#' // begins a line with the ID of the batch that precedes it
+	formMark      = '=' // begins the first line of a file that was rewritten
 	// keptBatches is how many IDs a rewrite keeps. Only the last batch of each proxy process can come again.
 	keptBatches = 16
 )
@@ -203,27 +203,48 @@ func (d *Dir) HasBatch(at time.Time, batchID string) bool {
 	return slices.Contains(f.lastBatches(), batchID)
 }
 
+// Converter passes the new lines of a file to write.
+type Converter func(old File, write func(text []byte))
+
 // Rewrite replaces a file in one step with the result of convert, unless it has this form already.
-func (d *Dir) Rewrite(hour time.Time, form string, convert func(File, *Lines)) error {
+func (d *Dir) Rewrite(hour time.Time, form string, convert Converter) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	f, err := d.openLocked(hour)
+	old, err := d.openLocked(hour)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	if f.Form() == form {
+	defer old.Close()
+	if old.Form() == form {
 		return nil
 	}
-	var content Lines
-	content.Add(append([]byte{formMark}, form...))
-	convert(f, &content)
-	for _, id := range f.lastBatches() {
-		content.Add(append([]byte{batchMark}, id...))
-	}
-	if err := durable.Write(d.pathOf(hour), content); err != nil {
+	temporary := filepath.Join(d.path, temporaryName)
+	defer os.Remove(temporary) //nolint:errcheck // it is gone unless the rewrite has failed
+	if err := writeConverted(temporary, old, form, convert); err != nil {
 		return err
 	}
-	d.bytes += int64(len(content)) - f.size
+	if err := os.Rename(temporary, d.pathOf(hour)); err != nil {
+		return err
+	}
+	d.bytes += d.sizeOf(hour) - old.size
 	return nil
+}
+
+func writeConverted(path string, old File, form string, convert Converter) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	out := bufio.NewWriterSize(file, maxLineBytes)
+	write := func(text []byte) {
+		line := Lines(out.AvailableBuffer())
+		line.Add(text)
+		_, _ = out.Write(line) // Flush returns the error
+	}
+	write(append([]byte{formMark}, form...))
+	convert(old, write)
+	for _, id := range old.lastBatches() {
+		write(append([]byte{batchMark}, id...))
+	}
+	return errors.Join(out.Flush(), file.Sync(), file.Close())
 }
