@@ -25,7 +25,7 @@ func TestTablesSince(t *testing.T) {
 		}},
 		Missing: []usage.MissingNode{{Name: "h2", Error: "node is down"}},
 	}})
-	const notes = "no figures from h2: node is down\nThe figures begin at 2020-03-10T03:12."
+	const notes = "no figures from h2: node is down\nThere are no figures from before 2020-03-10T03:12."
 	expectTable(t, f, "service top --since 2020-03-09", `NAME CPU/TASK PEAK MEMORY/TASK PEAK PEAK AT LIMIT REQUESTS FAILED P95
 		new - - - - - - - - -
 		web 0.50 2.00 64MiB 128MiB 2020-03-10T03:12 128MiB 400 34 (8.5%) 20ms`, notes)

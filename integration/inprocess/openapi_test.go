@@ -73,7 +73,8 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 	for path := range strings.FieldsSeq(`version healthz livez readyz metrics status preflight doctor why/shop_web audit?last=5
 		debug/heap features join-token/worker?expires=1h backup backup/key services/shop_web/revisions rebalance?service=shop_web
 		stacks stacks/shop stacks/shop/revisions secrets/shop_key/versions configs/shop_conf/versions attachments
-		usage/nodes usage/nodes/h1/history usage/services?service=shop_web usage/services/shop_web/history overview?limit=5`) {
+		usage/nodes usage/nodes/h1/history usage/services?service=shop_web usage/services/shop_web/history
+		usage/figures?stack=shop&since=7d usage/requests?status=5xx overview?limit=5`) {
 		call("GET /"+path, "", http.StatusOK)
 	}
 	for path := range strings.FieldsSeq("features recover stacks/shop/rollback?to=1&plan=true services/shop_web/rollback?to=1") {

@@ -52,7 +52,7 @@ func Fetch(ctx context.Context, s *command.Shell, api *client.Client, q usage.Qu
 	case first < 0:
 		fmt.Fprintln(s.Err, "There are no figures for this range yet.")
 	case f.Points[first].Time.After(q.Since):
-		fmt.Fprintf(s.Err, "The figures begin at %s.\n", f.Points[first].Time.Local().Format(minuteLayout))
+		fmt.Fprintf(s.Err, "There are no figures from before %s.\n", f.Points[first].Time.Local().Format(minuteLayout))
 	}
 	return f, nil
 }

@@ -123,7 +123,8 @@ func (c *contender) cpuTime() time.Duration {
 // over HTTP/1.1. In each iteration, they take turns with 2,048 requests, so that other load affects all alike.
 //
 // It compares with caddy and nginx from PATH. Installing Debian's packages starts their services, so unpack them
-// instead: apt-get download caddy nginx, and dpkg -x.
+// instead: apt-get download caddy nginx, and dpkg -x. SHOAL_BENCH_BASELINE may name this package's test binary from
+// another commit, which go test -c builds.
 func BenchmarkProxies(b *testing.B) {
 	const clients, requests = 32, 64
 	body := strings.Repeat("x", 1024)
@@ -140,6 +141,9 @@ func BenchmarkProxies(b *testing.B) {
 			continue
 		}
 		contenders = append(contenders, c)
+	}
+	if program := os.Getenv("SHOAL_BENCH_BASELINE"); program != "" {
+		contenders = append(contenders, &contender{name: "baseline", config: shoalConfig, command: []string{program, "serve-routes", "1"}})
 	}
 	for _, scheme := range []string{"http", "https"} {
 		b.Run(scheme, func(b *testing.B) {

@@ -153,6 +153,7 @@ func TestBadLogQueries(t *testing.T) {
 		"invalid status":         {Status: "bad"},
 		"invalid id":             {ID: "a b"},
 		"invalid host":           {Host: "https://a.test"},
+		"a port":                 {Host: "a.test:80"},
 		"since is in the future": {Since: noon.Add(time.Hour)},
 		"until must be later":    {Since: noon, Until: noon.Add(-time.Hour)},
 		"more than 7 days ago":   {Until: noon.AddDate(0, -1, 0)},

@@ -2,6 +2,7 @@ package figures
 
 import (
 	"context"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -56,8 +57,10 @@ func checkLogQuery(q usage.LogQuery, now time.Time) error {
 	if q.ID != "" && !usage.IsRequestID(q.ID) {
 		return apierr.Invalid("invalid id %.60q: %v", q.ID, usage.ErrRequestID)
 	}
-	if len(q.Host) > maxHostBytes || strings.ContainsAny(q.Host, "/ ") {
-		return apierr.Invalid("invalid host %.60q: must be a name such as shop.example.com, without a scheme or a path", q.Host)
+	_, _, splitErr := net.SplitHostPort(q.Host)
+	hasPort := splitErr == nil
+	if hasPort || len(q.Host) > maxHostBytes || strings.ContainsAny(q.Host, "/ ") {
+		return apierr.Invalid("invalid host %.60q: must be a name such as shop.example.com, without a scheme, a port or a path", q.Host)
 	}
 	return nil
 }

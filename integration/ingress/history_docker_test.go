@@ -1,0 +1,53 @@
+//go:build docker
+
+package ingress
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"shoal/api/usage"
+	"shoal/integration/harness"
+)
+
+// history finds a failed request and a peak of memory on another manager, after their node's daemon was killed.
+func (s *site) history(t *testing.T) {
+	h := s.Host(3)
+	s.user.Expect(t, "shoal service create -d --no-resolve-image --name hungry --constraint node.hostname==h3 "+
+		"--route hungry.test:8080,tls=off,port_check=off "+harness.Image+" eat 64", 0)
+	totals := func() (got usage.ServiceFigures) {
+		out := harness.Shoal(t, s.Host(1), "service", "top", "--since", "1d", "--format", "json", "hungry")
+		harness.Must(t, json.Unmarshal([]byte(out), &got))
+		return got
+	}
+	hasPeak := func(got usage.ServiceFigures) bool { return got.Peak != nil && got.Peak.MemoryBytes >= 64<<20 }
+	harness.WaitFor(t, "the peak of memory", func() (string, bool) {
+		got := totals()
+		return fmt.Sprint(got.Peak), hasPeak(got)
+	})
+
+	harness.Must(t, h.Daemon().Kill9())
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://hungry.test/cart?token=secret", nil)
+	harness.Must(t, err)
+	client := s.through(h.Addr)
+	defer client.CloseIdleConnections()
+	response, err := client.Do(request)
+	harness.Must(t, err)
+	harness.Must(t, response.Body.Close())
+	harness.StartDaemon(t, h)
+	s.AwaitReady(t, h, 3)
+
+	id := response.Header.Get("X-Request-Id")
+	harness.AwaitOutput(t, s.Host(2), "route logs --since 1h --status 5xx hungry.test", id+" ", " 502 ", " h3 ", "GET hungry.test/cart ")
+	harness.AwaitOutput(t, s.Host(2), "route ls --since 1h --filter host=hungry.test", "FAILING SINCE", " 1 (100%)")
+	if got := totals(); !hasPeak(got) || got.Requests.Count != 1 {
+		t.Errorf("after the restart: peak %+v, requests %+v", got.Peak, got.Requests)
+	}
+	if hosts := s.user.Expect(t, "shoal node top --since 1h --format {{.HostCPU}}", 0); strings.Contains(hosts, "unknown") {
+		t.Errorf("the CPU usage of the hosts: %s", hosts)
+	}
+	s.user.Expect(t, "shoal service rm hungry", 0)
+}
