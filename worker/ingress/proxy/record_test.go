@@ -28,8 +28,14 @@ func TestRequestIDs(t *testing.T) {
 	p.Set(tab)
 	seen := map[string]bool{}
 	for _, headers := range [][]string{
-		nil, {"X-Request-Id:"}, {"X-Request-Id:a b"}, {"X-Request-Id:\u009b2J"}, {"X-Request-Id:" + strings.Repeat("a", 129)},
-		{"X-Request-Id:a", "X-Request-Id:b"}, {"X_request_id:a"}, {"Connection:X-Request-Id"},
+		nil,
+		{"X-Request-Id:"},
+		{"X-Request-Id:a b"},
+		{"X-Request-Id:\u009b2J"},
+		{"X-Request-Id:" + strings.Repeat("a", 129)},
+		{"X-Request-Id:a", "X-Request-Id:b"},
+		{"X_request_id:a"},
+		{"Connection:X-Request-Id"},
 	} {
 		h := call(p, "http://a.test/", headers...).Header()
 		id := strings.Join(h[requestIDHeader], ",")

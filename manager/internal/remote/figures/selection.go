@@ -96,8 +96,8 @@ func chooseStep(wanted time.Duration, since, until, now time.Time) time.Duration
 	if now.Sub(since) > usage.FineHours*time.Hour {
 		least = max(least, usage.CoarseStep)
 	}
-	for _, minutes := range []time.Duration{1, 2, 5, 10, 20, 30, 60, 120, 180, 360, 720} {
-		if step := minutes * time.Minute; step >= least {
+	for _, minutes := range []int{1, 2, 5, 10, 20, 30, 60, 120, 180, 360, 720} {
+		if step := time.Duration(minutes) * time.Minute; step >= least {
 			return step
 		}
 	}
