@@ -37,7 +37,7 @@ func (p *Proposal) rolloutEffect(v *state.View, old *state.Service) rolloutEffec
 
 // activeRevision returns the revision of the tasks that have the traffic.
 func activeRevision(v *state.View, s *state.Service) *state.Revision {
-	if s.Rollout.Pending() {
+	if s.ActiveRevision() != s.Revision {
 		return v.PreviousRevision(s)
 	}
 	return &state.Revision{Number: s.Revision, Spec: s.Spec, Run: v.RunOf(s)}

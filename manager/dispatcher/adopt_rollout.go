@@ -7,18 +7,10 @@ import (
 	"shoal/raftstore/state"
 )
 
-// activeRevision returns the revision of the set of tasks that has the traffic.
-func activeRevision(s *state.Service) uint64 {
-	if s.Rollout.Pending() {
-		return s.PreviousRevision
-	}
-	return s.Revision
-}
-
 // joinSet gives a revision to t, which is not in the backup. A task that has traffic joins the active set, whatever
 // its spec. One that has none joins only a set with its spec, so that a restore exposes no further version.
 func joinSet(v *state.View, s *state.Service, t *state.Task, h assignment.HeldTask) (hasSet bool) {
-	numbers := []uint64{activeRevision(s)}
+	numbers := []uint64{s.ActiveRevision()}
 	if h.Inactive && s.Rollout.TwoSets() {
 		numbers = []uint64{s.Revision, s.PreviousRevision}
 	}
@@ -46,7 +38,7 @@ func (a *adoption) keepTraffic(t *state.Task, h assignment.HeldTask) error {
 		return nil
 	}
 	next := *t
-	next.Revision = activeRevision(s)
+	next.Revision = s.ActiveRevision()
 	next.Outdated = true
 	return a.putTask(next)
 }

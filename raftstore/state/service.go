@@ -348,6 +348,14 @@ func (s *Service) ReplaceSettings(to api.Settings) {
 	s.SetSettings(to)
 }
 
+// ActiveRevision returns the number of the revision that has the traffic: the previous one until a rollout is promoted.
+func (s *Service) ActiveRevision() uint64 {
+	if s.Rollout.Pending() {
+		return s.PreviousRevision
+	}
+	return s.Revision
+}
+
 // Revise gives s, a copy, its next revision number, and returns that revision. The number
 // is above all stored ones, because a rollback may have left s at an earlier one.
 func (v *View) Revise(s *Service, run *runspec.Spec, rollbackTo uint64) *Revision {
