@@ -68,12 +68,18 @@ type ManagerStatus struct {
 // JoinToken is a join token that expires.
 type JoinToken struct{ Token string }
 
-// Audit is a change that somebody made.
+// UserHeader has the name of the person behind a request, as the client states it. Records show it beside the
+// verified identity, and it grants nothing.
+const UserHeader = "X-Shoal-User"
+
+// Audit is a change that somebody made, or an access to a container or to secret data.
 type Audit struct {
 	At   time.Time
 	Who  string
 	Call string
 	What []string
+	// Action follows Who in a sentence: "scaled service web from 1 to 3 replicas". Older managers omit it.
+	Action string `json:",omitempty"`
 }
 
 // Release is what a node runs.

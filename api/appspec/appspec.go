@@ -156,6 +156,8 @@ type Revision struct {
 	Author string `json:",omitempty" level:"3"`
 	// SameAs is the first of the revisions that deploy the same stack; 0: this one.
 	SameAs uint64 `json:",omitempty" level:"3"`
+	// Commit is zero unless its values or its chart came from Git. A rollback has that of RollbackTo.
+	Commit stackspec.Commit `json:",omitzero" level:"5"`
 }
 
 // Snapshot names the volume snapshots of one upgrade.

@@ -63,6 +63,8 @@ type Deploy struct {
 	Snapshot bool `json:",omitempty"`
 	// TakeOwnership lets an install adopt an existing stack.
 	TakeOwnership bool `json:",omitempty"`
+	// Commit is recorded in the revision, from feature level 5 on.
+	Commit stackspec.Commit `json:",omitzero"`
 }
 
 // Rollback requests that an earlier revision be deployed again.

@@ -18,6 +18,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -28,6 +29,7 @@ import (
 	docker "github.com/docker/docker/client"
 
 	"shoal/api"
+	"shoal/internal/author"
 	"shoal/internal/httperr"
 	"shoal/internal/pki"
 )
@@ -53,6 +55,8 @@ type Config struct {
 	// kind of host. It pins the root CA, so CAFile is needed only after a rotation.
 	Token     string
 	UserAgent string
+	// User is the name of the person behind the requests. Records show it as unverified, beside the verified identity.
+	User string
 	// Anonymous connects to a tcp:// host without a credential, which suffices for [Client.Login].
 	// The root CA is that of CAFile, or else the one with CAHash.
 	Anonymous bool
@@ -68,7 +72,8 @@ type Config struct {
 type Client struct {
 	*docker.Client
 	host, baseURL, userAgent string
-	authorization            string    // a header value; secret
+	authorization            string // a header value; secret
+	user                     string
 	failover                 *failover // nil with one address
 }
 
@@ -83,8 +88,9 @@ func New(c Config) (*Client, error) {
 			return nil, err
 		}
 		client.authorization = "Bearer " + c.Token
-		opts = append(opts, docker.WithHTTPHeaders(map[string]string{"Authorization": client.authorization}))
 	}
+	client.user = author.Clean(c.User)
+	opts = append(opts, docker.WithHTTPHeaders(client.identity()))
 	switch scheme, addr, _ := strings.Cut(host, "://"); {
 	case c.Dial != nil:
 		opts[0] = docker.WithHost("tcp://shoal")
@@ -113,6 +119,13 @@ func New(c Config) (*Client, error) {
 		return nil, fmt.Errorf("connect to %s: %w", host, err)
 	}
 	return client, nil
+}
+
+// identity returns the headers that say who sends a request.
+func (c *Client) identity() map[string]string {
+	header := map[string]string{"Authorization": c.authorization, api.UserHeader: c.user}
+	maps.DeleteFunc(header, func(_, value string) bool { return value == "" })
+	return header
 }
 
 // newDockerClient wraps the transport last, because Docker's client takes its dialer from the original.
@@ -224,8 +237,8 @@ func (c *Client) newRequest(ctx context.Context, method, path string, header map
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", c.userAgent)
 	req.Header.Set(api.LevelHeader, strconv.Itoa(api.FeatureLevel))
-	if c.authorization != "" {
-		req.Header.Set("Authorization", c.authorization)
+	for key, value := range c.identity() {
+		req.Header.Set(key, value)
 	}
 	if id, _ := ctx.Value(requestIDKey{}).(string); id != "" {
 		req.Header.Set(api.RequestHeader, id)

@@ -9,6 +9,12 @@ import (
 // Path is the route of the history.
 const Path = "/shoal/v1/failures"
 
+// The bounds of the history: in all, and for each kind of failure of one service or stack.
+const (
+	MaxRecords = 1000
+	MaxOfKind  = 20
+)
+
 // Kind is what went wrong.
 type Kind string
 

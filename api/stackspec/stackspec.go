@@ -79,6 +79,8 @@ type Deploy struct {
 	Message string `json:",omitempty"`
 	// AllowSecondWriter accepts a new service with the image, command and writable volume of one that Spec lacks.
 	AllowSecondWriter bool `json:",omitempty"`
+	// Commit is recorded in the revision, from feature level 5 on. It is no reason for a new one.
+	Commit Commit `json:",omitzero"`
 }
 
 // What a deploy does with an object.
@@ -194,6 +196,10 @@ type Revision struct {
 	// Author is the caller as the audit log names it, or [Automatic].
 	Author  string `json:",omitempty"`
 	Message string `json:",omitempty"`
+	// Commit is zero unless it was deployed from Git. A rollback has that of the revision that it restored.
+	Commit Commit `json:",omitzero"`
+	// Changes say briefly how it differs from the revision before it, if that is stored: a line for each object.
+	Changes []string `json:",omitempty"`
 }
 
 // Automatic is the author of a rollback that the managers have started.

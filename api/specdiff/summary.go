@@ -1,0 +1,132 @@
+package specdiff
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"shoal/api/stackspec"
+	"shoal/internal/plain"
+)
+
+const (
+	maxSummaryObjects  = 20
+	maxSummarySettings = 6
+	maxNameBytes       = 100
+)
+
+// Summary says briefly how two specs of a stack differ, with a line for each object, such as
+// "service shop_web: image shop:2, variable DEBUG". It has no values that could be secrets.
+func Summary(from, to stackspec.Spec) (lines []string) {
+	for _, p := range Parts(from, to) {
+		switch {
+		case p.From == nil:
+			lines = append(lines, p.Name+": added")
+		case p.To == nil:
+			lines = append(lines, p.Name+": removed")
+		case !reflect.DeepEqual(p.From, p.To):
+			lines = append(lines, summarizePart(p)...)
+		}
+	}
+	return atMost(lines, maxSummaryObjects)
+}
+
+func summarizePart(p Part) []string {
+	lines := Lines(p.From, p.To)
+	_, isService := p.To.(policyText)
+	switch {
+	case len(lines) == 0:
+		return nil
+	case isService:
+		return []string{p.Name + ": " + Settings(lines)}
+	}
+	return []string{p.Name + ": changed"}
+}
+
+// Settings names what the lines of a service are about, such as "image shop:2, variable DEBUG".
+// Its only values are images, replica counts and resources.
+func Settings(lines []Line) string {
+	var images, others []string
+	isRebuilt := false
+	for _, l := range lines {
+		switch l.Path {
+		case buildPath:
+			isRebuilt = true
+		case imagePath:
+			images = append(images, Image(l.Value))
+		default:
+			others = append(others, settingOf(l, lines))
+		}
+	}
+	slices.Sort(others)
+	return strings.Join(atMost(append(imageSetting(images, isRebuilt), slices.Compact(others)...), maxSummarySettings), ", ")
+}
+
+// imageSetting takes the names of the image in the order of Lines: the new one is last.
+func imageSetting(images []string, isRebuilt bool) []string {
+	switch {
+	case isRebuilt:
+		return []string{"new build"}
+	case len(images) == 0:
+		return nil
+	case len(images) == 2 && images[0] == images[1]:
+		return []string{"new digest of image " + images[0]}
+	}
+	return []string{"image " + images[len(images)-1]}
+}
+
+// Keys is Settings without any value.
+func Keys(lines []Line) (keys []string) {
+	for _, l := range lines {
+		keys = append(keys, keyOf(l))
+	}
+	slices.Sort(keys)
+	return atMost(slices.Compact(keys), maxSummarySettings)
+}
+
+func settingOf(l Line, all []Line) string {
+	if isAmount(l) {
+		return fmt.Sprintf("%s from %s to %s", keyOf(l), amount(all, l.Path, '-'), amount(all, l.Path, '+'))
+	}
+	return keyOf(l)
+}
+
+func isAmount(l Line) bool {
+	isResource := strings.HasPrefix(l.Path, "TaskTemplate.Resources.") && !strings.Contains(l.Path, "[")
+	return isResource || l.Path == "Mode.Replicated.Replicas"
+}
+
+// keyOf returns the name of a variable, the whole key of an amount, and otherwise the start of the key.
+func keyOf(l Line) string {
+	if l.Path == envPath {
+		name, _, _ := strings.Cut(l.Value, "=")
+		return "variable " + plain.Line(name, maxNameBytes)
+	}
+	key, _, _ := strings.Cut(l.InCompose().Path, "[")
+	if isAmount(l) {
+		return key
+	}
+	depth := 1
+	if strings.HasPrefix(key, "deploy.") {
+		depth = 2
+	}
+	names := strings.Split(key, ".")
+	return strings.Join(names[:min(depth, len(names))], ".")
+}
+
+func amount(lines []Line, path string, sign byte) string {
+	for _, l := range lines {
+		if l.Path == path && l.Sign == sign {
+			return l.InCompose().Value
+		}
+	}
+	return "none"
+}
+
+func atMost(items []string, limit int) []string {
+	if len(items) <= limit {
+		return items
+	}
+	return append(items[:limit], fmt.Sprintf("and %d more", len(items)-limit))
+}
