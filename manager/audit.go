@@ -7,52 +7,52 @@ import (
 	"time"
 
 	"shoal/internal/id"
-	"shoal/manager/authz"
+	"shoal/manager/internal/rules/audit"
 	"shoal/raftstore/state"
 )
 
-const (
-	// maxAudits are kept in the state, about 3 MB; every one is in the leader's log
-	// as well.
-	maxAudits = 10000
-	// maxWhat bounds what one of them lists.
-	maxWhat = 50
-)
+// maxWhat bounds what one record lists.
+const maxWhat = 50
 
-type authorKey struct{}
-
-// author is who makes a request that changes the state.
-type author struct{ who, call string }
-
-// authorOf reads the caller late, because a login finds out who that is.
-func authorOf(ctx context.Context) (_ author, isRequest bool) {
-	call, isRequest := ctx.Value(authorKey{}).(string)
-	return author{authz.CallerOf(ctx).String(), call}, isRequest
-}
+type auditedKey struct{}
 
 // audited notes who makes the requests that next answers.
 func audited(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), authorKey{}, r.Method+" "+r.URL.Path)))
+		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), auditedKey{}, r)))
 	})
+}
+
+// recordOf starts the record of a request. It reads the caller late, because a login finds out who that is.
+func recordOf(ctx context.Context) (_ state.Audit, isRequest bool) {
+	r, isRequest := ctx.Value(auditedKey{}).(*http.Request)
+	if !isRequest {
+		return state.Audit{}, false
+	}
+	return state.Audit{ID: auditKey(time.Now()), Who: audit.Author(r.WithContext(ctx)), Call: r.Method + " " + r.URL.Path}, true
+}
+
+func auditKey(at time.Time) string {
+	return at.UTC().Format("20060102T150405.000000000Z") + "-" + id.New()[:4]
 }
 
 // signed returns a plan that leaves, with its changes, who made them. What the
 // cluster does by itself has no author.
 func (s apiStore) signed(ctx context.Context, plan func(*state.View) ([]state.Change, error)) (signed func(*state.View) ([]state.Change, error), said func()) {
-	a, ok := authorOf(ctx)
+	started, ok := recordOf(ctx)
 	if !ok {
 		return plan, func() {}
 	}
 	var record *state.Audit
-	key := time.Now().UTC().Format("20060102T150405.000000000Z") + "-" + id.New()[:4]
 	signed = func(v *state.View) ([]state.Change, error) {
 		record = nil
 		changes, err := plan(v)
 		if err != nil || len(changes) == 0 {
 			return changes, err
 		}
-		record = &state.Audit{ID: key, Who: a.who, Call: a.call, What: whatOf(v, changes)}
+		record = new(started)
+		record.What = whatOf(v, changes)
+		audit.Describe(v, record, changes)
 		return append(append(slices.Clip(changes), state.Put(record)), surplus(v)...), nil
 	}
 	return signed, func() {
@@ -88,7 +88,7 @@ func whatOf(v *state.View, changes []state.Change) (what []string) {
 
 // surplus removes the oldest when there are too many.
 func surplus(v *state.View) (changes []state.Change) {
-	over := v.AuditCount() + 1 - maxAudits
+	over := v.AuditCount() + 1 - audit.MaxRecords
 	for a := range v.Audits() {
 		if len(changes) >= over {
 			break
@@ -100,13 +100,15 @@ func surplus(v *state.View) (changes []state.Change) {
 
 // record notes something that was given to somebody without a change of the state.
 func (s apiStore) record(ctx context.Context, what string) error {
-	a, ok := authorOf(ctx)
+	started, ok := recordOf(ctx)
 	if !ok {
 		return nil
 	}
-	s.log.Info("given", "component", "audit", "who", a.who, "call", a.call, "what", what)
-	key := time.Now().UTC().Format("20060102T150405.000000000Z") + "-" + id.New()[:4]
+	s.log.Info("given", "component", "audit", "who", started.Who, "call", started.Call, "what", what)
 	return s.Store.Update(ctx, func(v *state.View) ([]state.Change, error) {
-		return append(surplus(v), state.Put(&state.Audit{ID: key, Who: a.who, Call: a.call, What: []string{what}})), nil
+		record := started
+		record.What = []string{what}
+		audit.Describe(v, &record, nil)
+		return append(surplus(v), state.Put(&record)), nil
 	})
 }

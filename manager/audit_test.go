@@ -4,12 +4,15 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"shoal/manager/authz"
+	"shoal/manager/internal/rules/audit"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -25,7 +28,7 @@ func TestChangesAreSignedByTheirAuthor(t *testing.T) {
 		}
 		said()
 	}
-	alice := context.WithValue(authz.WithCaller(t.Context(), authz.Caller{Description: "client alice"}), authorKey{}, "POST /services/create")
+	alice := context.WithValue(authz.WithCaller(t.Context(), authz.Caller{Description: "client alice"}), auditedKey{}, httptest.NewRequest(http.MethodPost, "/services/create", nil))
 	service, revision := statetest.Service("web", 1)
 	change(alice, state.Put(service), state.Put(revision), state.Put(&state.Request{ID: "r"}))
 	change(alice, state.Delete(state.KindSecret, "s1"))
@@ -38,11 +41,11 @@ func TestChangesAreSignedByTheirAuthor(t *testing.T) {
 	if diff := cmp.Diff([]string{"client alice [put service web]", "client alice [remove secret password]"}, got); diff != "" {
 		t.Errorf("log (-want +got):\n%s", diff)
 	}
-	for i := range maxAudits + 10 {
+	for i := range audit.MaxRecords + 10 {
 		change(alice, state.Put(statetest.Node(fmt.Sprint(i%3))))
 	}
 	all := slices.Collect(store.View().Audits())
-	if len(all) != maxAudits || all[0].What[0] == "put service web" {
+	if len(all) != audit.MaxRecords || all[0].What[0] == "put service web" {
 		t.Errorf("%d records are kept, the first of %v", len(all), all[0].What)
 	}
 }

@@ -85,6 +85,7 @@ type Manager struct {
 	quorum     *quorum.Quorum
 	nodes      *nodeClient
 	toLeader   *leaderClient
+	accesses   *accessLog
 	levels     *levels
 	membership *membership.Membership
 	comparison *consistency.Comparison
@@ -151,6 +152,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	g.Go(func() error { return m.dispatcher.Serve(ctx) })
 	g.Go(func() error { return m.leader.API.Run(ctx) })
 	g.Go(func() error { return m.backups.Run(ctx) })
+	g.Go(func() error { return m.accesses.run(ctx) })
 	g.Go(func() error { return m.leader.Notifier.WatchQuorum(ctx) })
 	g.Go(func() error {
 		return m.leader.Problems.WatchQuorum(ctx, problem.Quorum{

@@ -57,6 +57,7 @@ func (m *Manager) rpcHandlers() authz.Handlers {
 		"POST " + assignment.LeasePath: wire.HandleJSON(m.renewLeases),
 		"GET " + PathImage + "/":       m.nodes.image,
 		"POST " + pathReport:           wire.HandleJSON(m.report),
+		"POST " + pathAudit:            wire.Handle(m.accesses.receive),
 		"POST " + PathRefill:           wire.HandleJSON(m.membership.Refill),
 		"GET " + consistency.Path:      wire.Handle(m.comparison.ServeHash),
 		"GET " + pathProblems:          wire.HandleJSON(m.leaderProblems),

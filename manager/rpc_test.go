@@ -27,6 +27,7 @@ func rpcMatrix() map[string][]pki.Role {
 		"POST " + assignment.Path:      nodes,
 		"POST " + pki.RenewPath:        nodes,
 		"POST " + pathReport:           {pki.RoleManager},
+		"POST " + pathAudit:            {pki.RoleManager},
 		"GET " + pathProblems:          {pki.RoleManager},
 		"GET " + consistency.Path:      {pki.RoleManager},
 		"POST " + PathRefill:           {pki.RoleManager},

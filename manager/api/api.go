@@ -25,6 +25,7 @@ import (
 	"shoal/api/notify"
 	"shoal/api/route"
 	"shoal/api/stackspec"
+	"shoal/api/timeline"
 	"shoal/manager/allocator"
 	"shoal/manager/control"
 	"shoal/manager/controller"
@@ -249,6 +250,7 @@ func (a *API) Routes() []Route {
 
 	add("GET", "/shoal/v1/join-token/{role}", a.withView(a.lateToken))
 	add("GET", "/shoal/v1/audit", a.withView(a.listAudits))
+	add("GET", timeline.Path, reader(a, listHistory))
 	add("GET", "/shoal/v1/why/{id}", reader(a, a.why))
 	add("GET", "/shoal/v1/why/{id}/connection", reader(a, whyConnection))
 	add("GET", "/shoal/v1/routes", reader(a, a.listRoutes))

@@ -7,6 +7,7 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
+	"shoal/manager/internal/rules/audit"
 	"shoal/raftstore/state"
 )
 
@@ -30,5 +31,5 @@ func (a *API) listAudits(w http.ResponseWriter, r *http.Request, v *state.View) 
 }
 
 func presentAudit(s *state.Audit) api.Audit {
-	return api.Audit{At: s.CreatedAt, Who: s.Who, Call: s.Call, What: s.What}
+	return api.Audit{At: s.Time(), Who: s.Who, Call: s.Call, What: s.What, Action: audit.Action(s)}
 }

@@ -11,8 +11,8 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/id"
 	"shoal/manager/allocator"
-	"shoal/manager/authz"
 	"shoal/manager/internal/controllers/gitsource"
+	"shoal/manager/internal/rules/audit"
 	"shoal/manager/release"
 	"shoal/raftstore/state"
 )
@@ -83,6 +83,10 @@ func (a *API) deployRelease(w http.ResponseWriter, r *http.Request, d appspec.De
 	if err := release.CheckContent(r.PathValue("name"), &d.Content); err != nil {
 		return err
 	}
+	if err := checkCommit(d.Commit); err != nil {
+		return err
+	}
+	d.Commit = commitOf(a.config.Store.View(), r, d.Commit)
 	a.refreshStackVolumes(r.Context(), &d.Content.Spec)
 	return a.writeRelease(w, r, body, d.Options, a.hostNetworksFor(r.Context(), r.PathValue("name"), &d.Content.Spec),
 		func(p *release.Planner) (appspec.Result, error) { return p.Deploy(d) })
@@ -104,7 +108,7 @@ func (a *API) writeRelease(w http.ResponseWriter, r *http.Request, body []byte, 
 		return err
 	}
 	request := release.Request{Name: r.PathValue("name"), ID: id.New(), Volumes: a.config.VolumeOperations.Planner, Hosts: hosts}
-	request.Author = authz.CallerOf(r.Context()).String()
+	request.Author = audit.Author(r)
 	run := func(v *state.View) ([]state.Change, outcome, error) {
 		p := release.NewPlanner(v, request, time.Now())
 		result, err := plan(p)

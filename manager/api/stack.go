@@ -12,6 +12,7 @@ import (
 	"shoal/manager/authz"
 	"shoal/manager/control"
 	"shoal/manager/internal/controllers/gitsource"
+	"shoal/manager/internal/rules/audit"
 	"shoal/manager/internal/rules/reference"
 	"shoal/manager/query"
 	"shoal/manager/rbac"
@@ -119,13 +120,18 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 	if d.Timeout < 0 {
 		return apierr.Invalid("invalid Timeout: %s: must be a positive duration, or 0 for no limit", d.Timeout)
 	}
+	if err := checkCommit(d.Commit); err != nil {
+		return err
+	}
 	if err := deploy.CheckStack(name, &d.Spec); err != nil {
 		return err
 	}
 	a.refreshStackVolumes(r.Context(), &d.Spec)
 	hosts := a.hostNetworksFor(r.Context(), name, &d.Spec)
 	return a.writeStack(w, r, body, d.Plan, d.Message, func(v *state.View) (*deploy.StackPlan, error) {
-		p, err := deploy.PlanDeploy(v, name, &d, hosts, time.Now(), id.New)
+		request := d
+		request.Commit = commitOf(v, r, d.Commit)
+		p, err := deploy.PlanDeploy(v, name, &request, hosts, time.Now(), id.New)
 		if err != nil {
 			return nil, err
 		}
@@ -190,7 +196,7 @@ func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, on
 		if err != nil {
 			return nil, outcome{}, err
 		}
-		p.Attribute(authz.CallerOf(r.Context()).String(), strings.ToValidUTF8(message, "\uFFFD"))
+		p.Attribute(audit.Author(r), strings.ToValidUTF8(message, "\uFFFD"))
 		p.Out.Warnings = append(p.Out.Warnings, release.StackWarnings(v, r.PathValue("name"))...)
 		changes, err := withAcceptance(v, r, p.Changes, p.Out.Revision)
 		if err != nil {

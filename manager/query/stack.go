@@ -8,6 +8,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/raftstore/state"
@@ -85,10 +86,15 @@ func StackRevisions(v *state.View, name string) ([]stackspec.Revision, error) {
 	}
 	list, previous := []stackspec.Revision{}, DefaultRollback(v, name)
 	for rev := range v.StackRevisions(name) {
+		var changes []string
+		// The summary has no secrets, and a viewer's copies would hide which variables differ.
+		if before := v.Whole().StackRevision(name, rev.Number-1); before != nil {
+			changes = specdiff.Summary(before.Spec, v.Whole().StackRevision(name, rev.Number).Spec)
+		}
 		list = append(list, stackspec.Revision{
 			Number: rev.Number, CreatedAt: rev.CreatedAt, Current: s != nil && s.Revision == rev.Number,
 			RollbackTo: rev.RollbackTo, Outcome: rev.Outcome, Spec: rev.Spec,
-			Previous: rev.Number == previous, Author: rev.Author, Message: rev.Message,
+			Previous: rev.Number == previous, Author: rev.Author, Message: rev.Message, Commit: rev.Commit, Changes: changes,
 		})
 	}
 	slices.Reverse(list) // newest first, as those of a service

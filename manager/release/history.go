@@ -31,6 +31,12 @@ func (p *Planner) addRevision(c *appspec.Content, r appspec.Revision) {
 	if r.RollbackTo != 0 {
 		r.Description = cmp.Or(r.Description, "Rollback to "+strconv.FormatUint(r.RollbackTo, 10))
 	}
+	if restored := p.revision(r.RollbackTo); restored != nil {
+		r.Commit = restored.Commit
+	}
+	if !p.v.HasLevel(state.LevelTimeline) {
+		r.Commit = stackspec.Commit{}
+	}
 	if p.v.HasLevel(state.LevelAuthors) {
 		r.Author, r.SameAs = cmp.Or(p.Author, stackspec.Automatic), p.firstWith(&c.Spec)
 	}

@@ -49,7 +49,7 @@ func (p *Planner) Deploy(d appspec.Deploy) (result appspec.Result, err error) {
 	}
 	p.release.Operation.Steps = steps
 	p.placeWait(d.Wait)
-	p.addRevision(&d.Content, appspec.Revision{Status: status, Description: d.Description})
+	p.addRevision(&d.Content, appspec.Revision{Status: status, Description: d.Description, Commit: d.Commit})
 	result.Operation = p.release.Operation
 	// The request has the newest list of the hosts' networks, which new subnets must avoid.
 	networks, err := deploy.PlanNetworks(p.v, p.Name, &d.Content.Spec, p.Hosts, p.now)

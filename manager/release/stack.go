@@ -25,6 +25,7 @@ func (p *Planner) startDeploy(s *appspec.Step) error {
 	d := stackspec.Deploy{Spec: p.content(s.Revision).Spec, Prune: true, Atomic: p.stackRollsBack(), Timeout: p.release.Operation.Timeout}
 	d.Rollback, d.SkipJobs = p.latest().RollbackTo != 0, !p.release.RerunJobs && p.jobsAreDone(p.latest().RollbackTo)
 	d.RerunJobs = p.release.RerunJobs
+	d.Commit = p.latest().Commit
 	op := &p.release.Operation
 	recovering := d.Rollback && s.Revision != op.Revision
 	planDeploy := deploy.PlanDeploy

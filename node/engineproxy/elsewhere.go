@@ -1,6 +1,7 @@
 package engineproxy
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"net/url"
@@ -10,6 +11,7 @@ import (
 
 	"shoal/internal/httperr"
 	"shoal/internal/id"
+	"shoal/internal/plain"
 	"shoal/manager"
 	"shoal/manager/query"
 	"shoal/manager/relay"
@@ -20,14 +22,19 @@ import (
 // what the engine here knows, it answers.
 func (e *Proxy) Elsewhere(mgr *manager.Manager, nodeID string, w http.ResponseWriter, r *http.Request) bool {
 	ref, exec, ok := relay.Carries(r.Method, r.URL.Path)
-	if !ok || mgr == nil {
+	if !ok {
+		return false
+	}
+	if mgr == nil {
+		e.logAccess(r, ref)
 		return false
 	}
 	if exec {
 		return execElsewhere(mgr, w, r, ref)
 	}
-	status, _, err := e.call(r.Context(), http.MethodGet, enginePath(r, "/containers/"+url.PathEscape(ref)+"/json"), nil)
+	status, inspected, err := e.call(r.Context(), http.MethodGet, enginePath(r, "/containers/"+url.PathEscape(ref)+"/json"), nil)
 	if err == nil && status != http.StatusNotFound {
+		recordAccess(mgr, r, cmp.Or(nameOf(inspected), plain.Line(ref, maxPathBytes)))
 		return false
 	}
 	place, err := mgr.Locate(ref)
@@ -40,6 +47,7 @@ func (e *Proxy) Elsewhere(mgr *manager.Manager, nodeID string, w http.ResponseWr
 	}
 	path := strings.Replace(r.URL.Path, "/containers/"+ref+"/", "/containers/"+place.ID+"/", 1)
 	if place.NodeID == nodeID {
+		recordAccess(mgr, r, place.ID)
 		r = r.Clone(r.Context())
 		r.URL.Path, r.URL.RawPath = path, ""
 		e.Original(w, r)
@@ -51,6 +59,7 @@ func (e *Proxy) Elsewhere(mgr *manager.Manager, nodeID string, w http.ResponseWr
 
 // RelayTo has the node of a container serve r at path.
 func RelayTo(mgr *manager.Manager, place query.Place, path string, w http.ResponseWriter, r *http.Request) {
+	recordAccess(mgr, r, place.ID)
 	mgr.Relay().Serve(w, r, target(r, place, path), tellExec(r, place.NodeID)) //nolint:bodyclose // nothing is opened here
 }
 
@@ -117,6 +126,7 @@ func ForwardPort(mgr *manager.Manager, w http.ResponseWriter, r *http.Request) {
 
 // ForwardTo connects the client to the port that r names.
 func ForwardTo(mgr *manager.Manager, place query.Place, w http.ResponseWriter, r *http.Request) {
+	recordAccess(mgr, r, place.ID)
 	mgr.Relay().Serve(w, r, relay.Target{
 		NodeID: place.NodeID, Name: place.Node, TTY: true, // what is not framed
 		Path: "/containers/" + place.ID + "/forward", Query: url.Values{"port": {r.URL.Query().Get("port")}}.Encode(),

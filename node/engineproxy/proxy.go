@@ -27,6 +27,7 @@ type Proxy struct {
 	socket    string
 	transport *http.Transport
 	proxy     *httputil.ReverseProxy
+	log       *slog.Logger
 
 	mu       sync.Mutex
 	versions VersionRange // last reported by the engine
@@ -34,7 +35,7 @@ type Proxy struct {
 
 // New returns a proxy for the engine at a unix socket.
 func New(socket string, log *slog.Logger) *Proxy {
-	e := &Proxy{socket: socket}
+	e := &Proxy{socket: socket, log: log}
 	e.transport = &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "unix", e.socket)

@@ -1,9 +1,14 @@
 package state
 
 import (
+	"cmp"
 	"iter"
+	"time"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/stackspec"
+	"shoal/api/timeline"
 )
 
 // KindAudit is the kind of Audit.
@@ -17,7 +22,22 @@ type Audit struct {
 	Who  string   // "uid 0", "client alice", "node ID"
 	Call string   `json:",omitempty"` // of the API: "POST /services/create"
 	What []string `json:",omitempty"` // "put service web"
+
+	// Action is the sentence without its author: "scaled service web from 1 to 3 replicas".
+	Action string `json:",omitempty" level:"5"`
+	// Topic is set if timelines show the record: those of Stacks, in which "" stands for the objects outside stacks.
+	Topic   timeline.Kind `json:",omitempty" level:"5"`
+	Stacks  []string      `json:",omitempty" level:"5"`
+	Service string        `json:",omitempty" level:"5"`
+	// Revision and Commit are those of the StackRevision that the change has created, and outlast it.
+	Revision uint64           `json:",omitempty" level:"5"`
+	Commit   stackspec.Commit `json:",omitzero" level:"5"`
+	// At is the time of an access to a container, which is recorded afterwards.
+	At time.Time `json:",omitzero" level:"5"`
 }
+
+// Time returns when it happened.
+func (a *Audit) Time() time.Time { return cmp.Or(a.At, a.CreatedAt) }
 
 // Kind implements Object.
 func (*Audit) Kind() Kind { return KindAudit }

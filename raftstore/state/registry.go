@@ -53,6 +53,7 @@ type tables struct {
 	failureCounts      *table[*FailureCount]
 	destinations       *table[*Destination]
 	problems           *table[*Problem]
+	endedProblems      *table[*EndedProblem]
 
 	released     releasedVIPs
 	hostNetworks *hostNetworks
@@ -107,4 +108,5 @@ var kinds = []*kindInfo{
 	register(gitSourceKind(), func(t *tables) **table[*GitSource] { return &t.gitSources }),
 	register(verdictKind(), func(t *tables) **table[*Verdict] { return &t.verdicts }),
 	register(reservationKind(), func(t *tables) **table[*Reservation] { return &t.reservations }),
+	register(endedProblemKind(), func(t *tables) **table[*EndedProblem] { return &t.endedProblems }),
 }

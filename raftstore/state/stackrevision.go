@@ -30,6 +30,10 @@ type StackRevision struct {
 	Outcome      stackspec.Phase   `json:",omitempty"` // what has become of it; "": another came before that was known
 	Author       string            `json:",omitempty" level:"3"`
 	Message      string            `json:",omitempty" level:"3"`
+	// Commit is that of the restored revision in a rollback.
+	Commit stackspec.Commit `json:",omitzero" level:"5"`
+	// ReleaseRollback marks the rollback of a release, which has no RollbackTo.
+	ReleaseRollback bool `json:",omitempty" level:"5"`
 }
 
 // LevelAuthors is the feature level at which revisions of stacks and releases record their author.

@@ -34,6 +34,7 @@ func PlanDrift(v *state.View, name string, spec stackspec.Spec, now time.Time, n
 
 func (p *StackPlan) planRequest(v *state.View, d *stackspec.Deploy) (*StackPlan, error) {
 	p.spec = d.Spec
+	p.commit = d.Commit
 	p.prune = d.Prune
 	p.reset = d.ResetReplicas
 	p.refusesSecondWriter = !d.Prune && !d.AllowSecondWriter
@@ -90,6 +91,10 @@ func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error)
 	made := current(p.view(), p.stack)
 	made.Number = last + 1
 	made.Spec.Quota = p.spec.Quota
+	if v.HasLevel(state.LevelTimeline) {
+		made.Commit = p.commit
+		made.ReleaseRollback = p.back == nil && p.ranBefore
+	}
 	if p.back != nil {
 		// Networks that came later are no part of it: they go when nobody is on them.
 		made.RollbackTo, made.Spec.Networks = p.back.Number, p.spec.Networks

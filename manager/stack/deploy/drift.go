@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/rollout"
+	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -43,7 +44,11 @@ func (p *StackPlan) recordDrift(old *state.Stack, number uint64) *state.StackRev
 	if p.base.HasLevel(state.LevelAuthors) {
 		r.Author, r.Message = stackspec.Automatic, changes
 	}
-	warning := fmt.Sprintf("the %s become revision %d", changes, number)
+	warning := fmt.Sprintf("the earlier state, with the %s, is saved as revision %d", changes, number)
+	if discarded := p.discarded(old, names); len(discarded) > 0 {
+		warning = fmt.Sprintf("this discards changes that were made outside a deployment (%s); to keep them, add them to the stack's files; "+
+			"the earlier state is saved as revision %d", strings.Join(discarded, "; "), number)
+	}
 	if r.Outcome != stackspec.Deployed {
 		warning += fmt.Sprintf("; they have not converged, so only a rollback with --to %d restores them", number)
 	}
@@ -52,6 +57,26 @@ func (p *StackPlan) recordDrift(old *state.Stack, number uint64) *state.StackRev
 		p.Out.Warnings = append(p.Out.Warnings, "this rollback undoes only those changes; the next one undoes the last deployment")
 	}
 	return r
+}
+
+// discarded names the settings of some services that other commands have changed, and that the plan changes again.
+func (p *StackPlan) discarded(stack *state.Stack, names []string) (settings []string) {
+	for _, deployed := range p.base.StackRevision(p.stack, stack.Revision).Spec.Services {
+		planned := told(p.view(), deployed.Name)
+		if planned == nil || !slices.Contains(names, deployed.Name) {
+			continue
+		}
+		live := *told(p.base, deployed.Name)
+		byHand := specdiff.ServiceLines(deployed, live)
+		undoes := func(l specdiff.Line) bool {
+			return slices.ContainsFunc(byHand, func(h specdiff.Line) bool { return h.Path == l.Path && h.Value == l.Value })
+		}
+		lines := slices.DeleteFunc(specdiff.ServiceLines(live, *planned), func(l specdiff.Line) bool { return !undoes(l) })
+		if len(lines) > 0 {
+			settings = append(settings, deployed.Name+": "+strings.Join(specdiff.Keys(lines), ", "))
+		}
+	}
+	return settings
 }
 
 // keepScale gives r the replica counts and the removed services of the deployed revision. A service

@@ -38,6 +38,8 @@ type StackPlan struct {
 	back  *state.StackRevision // that it brings back; nil: none
 	why   string               // it is brought back
 
+	commit stackspec.Commit
+
 	ranBefore           bool // the volumes of spec have had data
 	automatic           bool // it is the rollback after a failure
 	comparesOnly        bool // see PlanDrift

@@ -5,15 +5,16 @@ import (
 	"time"
 
 	"shoal/api/failure"
+	"shoal/api/timeline"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
 const (
-	retention = 7 * 24 * time.Hour
+	retention = timeline.Retention
 	// A group is one kind of failure of one service or stack, so that crashes do not displace a failed deploy.
-	maxGroupRecords = 20
-	maxRecords      = 1000
+	maxGroupRecords = failure.MaxOfKind
+	maxRecords      = failure.MaxRecords
 	// maxStoredLogBytes bounds the output in all records.
 	maxStoredLogBytes = 8 << 20
 	// maxRemovedCounts bounds the counts of removed services and stacks.

@@ -1,4 +1,4 @@
-// Package problem decides what is a problem of the cluster. It owns state.Problem.
+// Package problem decides what is a problem of the cluster. It owns state.Problem and state.EndedProblem.
 //
 // Each kind has a function that finds its conditions. A condition becomes a problem once it has outlasted
 // its grace period. A function that cannot tell whether an object is well returns the condition as

@@ -102,10 +102,12 @@ func (m *Monitor) Run(ctx context.Context) error {
 
 // save does not fail the controller, whose restart would start all grace periods again. The next round retries.
 func (m *Monitor) save(ctx context.Context, problems []api.Problem) {
-	if len(planStorage(m.config.Store.View(), problems)) == 0 {
+	now := time.Now()
+	plan := func(v *state.View) []state.Change { return append(pruneEnded(v, now), planStorage(v, problems)...) }
+	if len(plan(m.config.Store.View())) == 0 {
 		return
 	}
-	err := m.config.Store.Update(ctx, func(v *state.View) ([]state.Change, error) { return planStorage(v, problems), nil })
+	err := m.config.Store.Update(ctx, func(v *state.View) ([]state.Change, error) { return plan(v), nil })
 	if err != nil && ctx.Err() == nil {
 		m.config.Log.Warn("failed to store the list of problems", "error", err)
 	}
@@ -126,8 +128,12 @@ func planStorage(v *state.View, problems []api.Problem) (changes []state.Change)
 		}
 		delete(stored, p.ID)
 	}
-	for id := range stored {
-		changes = append(changes, state.Delete(state.KindProblem, id))
+	changes = changes[:min(len(changes), maxChanges)]
+	for _, p := range stored {
+		if len(changes) >= maxChanges {
+			break
+		}
+		changes = append(changes, planEnd(v, p)...)
 	}
-	return changes[:min(len(changes), maxChanges)]
+	return changes
 }
