@@ -235,7 +235,7 @@ func TestStackDiffHidesTheValuesOfARelease(t *testing.T) {
 	f := shop(t)
 	f.canned = map[string][]any{"GET " + shopRelease + "/lookup": {appspec.Lookup{Sensitive: []string{"web:2"}}}}
 	stdout, stderr, _ := f.run(t, "stack", "diff", "shop")
-	if !strings.Contains(stdout, "- TaskTemplate.ContainerSpec.Image: web:1\n    + TaskTemplate.ContainerSpec.Image: (hidden)\n") {
+	if !strings.Contains(stdout, "- image: web:1\n    + image: (hidden)\n") {
 		t.Errorf("stack diff printed:\n%s%s", stdout, stderr)
 	}
 }
@@ -244,7 +244,7 @@ func TestStackDiffHidesNoNames(t *testing.T) {
 	f := shop(t)
 	f.canned = map[string][]any{"GET " + shopRelease + "/lookup": {appspec.Lookup{Sensitive: []string{"web"}, Names: []string{"shop_web"}}}}
 	stdout, stderr, _ := f.run(t, "stack", "diff", "shop")
-	if !strings.Contains(stdout, "shop_web") || !strings.Contains(stdout, "Image: (hidden):2") {
+	if !strings.Contains(stdout, "shop_web") || !strings.Contains(stdout, "image: (hidden):2") {
 		t.Errorf("stack diff printed:\n%s%s", stdout, stderr)
 	}
 }

@@ -46,9 +46,9 @@ func TestCommands(t *testing.T) {
 		{"service scale -d web=3", "web scaled to 3\n", "POST /services/service1xxxxxxxxxxxxxxxxx/update"},
 		{"service update -d --rollback web", "web\n", "POST /services/service1xxxxxxxxxxxxxxxxx/update"},
 		{"service history -q web", "3\n2\n1\n", ""},
-		{"service diff web", "service web: revision 2 to 3\n- TaskTemplate.ContainerSpec.Image: nginx:2\n+ TaskTemplate.ContainerSpec.Image: nginx:3\n", ""},
-		{"service diff web 1", "service web: revision 1 to 3\n- TaskTemplate.ContainerSpec.Image: nginx:1\n+ TaskTemplate.ContainerSpec.Image: nginx:3\n", ""},
-		{"service diff web 2 1", "service web: revision 2 to 1\n- TaskTemplate.ContainerSpec.Image: nginx:2\n+ TaskTemplate.ContainerSpec.Image: nginx:1\n", ""},
+		{"service diff web", "service web: revision 2 to 3\n- image: nginx:2\n+ image: nginx:3\n", ""},
+		{"service diff web 1", "service web: revision 1 to 3\n- image: nginx:1\n+ image: nginx:3\n", ""},
+		{"service diff web 2 1", "service web: revision 2 to 1\n- image: nginx:2\n+ image: nginx:1\n", ""},
 		{"service rollback -d web", "web\n", "POST /shoal/v1/services/web/rollback"},
 		{"service rollback -q --to 1 web", "web\n", "POST /shoal/v1/services/web/rollback"},
 		{"service pause web", "web\n", "POST /shoal/v1/services/web/pause"},
@@ -148,7 +148,7 @@ func TestComplete(t *testing.T) {
 		words string // "|" between words; the last is unfinished
 		want  string
 	}{
-		{"", "init join join-token leave node update cluster context migrate deploy rollback stack app git service route autoscale job network volume secret config rebalance ps run logs exec attach cp top stats port-forward problems status ui why doctor preflight events notify login logout token provider quota certificate whoami ca unlock unlock-key audit backup restore recover daemon version completion"},
+		{"", "init join join-token leave node update cluster context migrate deploy rollback stack app git service route autoscale job network volume secret config rebalance ps run logs exec attach cp top stats port-forward problems history status ui why doctor preflight events notify login logout token provider quota certificate whoami ca unlock unlock-key audit backup restore recover daemon version completion"},
 		{"service|c", "create"},
 		{"service|create|--re", "--read-only --readiness-probe --rebalance --replace-after --replicas --replicas-max-per-node --reserve-cpu --reserve-memory --restart-condition --restart-delay --restart-max-attempts --restart-window"},
 		{"service|create|--mode|", "replicated global replicated-job global-job"},

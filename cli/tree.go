@@ -43,7 +43,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 				system.PsCommand(s), container.RunCommand(s),
 				container.LogsCommand(s), container.ExecCommand(s), container.AttachCommand(s), container.CopyCommand(s), container.TopCommand(s), container.StatsCommand(s), container.PortForwardCommand(s)),
 			withTopic("Troubleshooting Commands",
-				system.ProblemsCommand(s), system.StatusCommand(s), ui.Command(s), system.WhyCommand(s), system.DoctorCommand(s), cluster.PreflightCommand(s), system.EventsCommand(s),
+				system.ProblemsCommand(s), stack.HistoryCommand(s), system.StatusCommand(s), ui.Command(s), system.WhyCommand(s), system.DoctorCommand(s), cluster.PreflightCommand(s), system.EventsCommand(s),
 				notification.Command(s)),
 			withTopic("Security Commands",
 				token.LoginCommand(s), token.LogoutCommand(s),

@@ -1,11 +1,13 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
+	"os/user"
 	"slices"
 	"strings"
 	"sync"
@@ -66,6 +68,9 @@ func (s *Shell) Connect() (*client.Client, error) {
 			return conn
 		},
 	}
+	if isSSH(h.Addr) { // several people may share the account on the host
+		config.User = cmp.Or(s.Getenv("SUDO_USER"), s.Getenv("USER"), s.Getenv("USERNAME"), accountName())
+	}
 	if isSSH(h.Addr) && s.Dial == nil {
 		conn.ssh, err = sshcluster.New(s.sshConfig(h))
 		if err != nil {
@@ -87,6 +92,13 @@ func (s *Shell) Connect() (*client.Client, error) {
 	}
 	s.client = c
 	return c, nil
+}
+
+func accountName() string {
+	if account, err := user.Current(); err == nil {
+		return account.Username
+	}
+	return ""
 }
 
 func isSSH(addr string) bool { return strings.HasPrefix(addr, "ssh://") }

@@ -14,7 +14,7 @@ func TestPlanShowsPoliciesAsText(t *testing.T) {
 	next.Autoscale = &autoscale.Policy{Max: 2, Idle: time.Minute}
 	var out strings.Builder
 	plan := stackspec.Plan{Changed: true, Actions: []stackspec.Action{{Kind: "service", Action: stackspec.Update, Old: &old, New: &next}}}
-	if err := WritePlan(&out, plan); err != nil || !strings.Contains(out.String(), "Autoscale: min=0,max=2,idle=1m\n") {
+	if err := WritePlan(&out, plan); err != nil || !strings.Contains(out.String(), "deploy.x-autoscale: min=0,max=2,idle=1m\n") {
 		t.Errorf("%v\n%s", err, out.String())
 	}
 }

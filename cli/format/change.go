@@ -26,6 +26,9 @@ func WriteChanges(w io.Writer, title string, changes []specdiff.Change) {
 			fmt.Fprintf(w, "%spending: %s\n", indent, c.Pending)
 		}
 		for _, f := range c.Fields {
+			if c.Kind == "service" || c.Kind == "hook" {
+				f = f.InCompose()
+			}
 			fmt.Fprintf(w, "%s%s\n", indent, strings.ReplaceAll(strings.TrimRight(f.String(), "\n"), "\n", "\n"+indent+"    "))
 		}
 	}

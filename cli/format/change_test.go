@@ -65,13 +65,13 @@ func TestCompareHidesOldAndNewValues(t *testing.T) {
 	changes := specdiff.NewMasker(from, to).Compare(from, to)
 	expectChanges(t, changes, `
   changed   service shop_web
-            ~ TaskTemplate.ContainerSpec.Env: DB=db://u:(hidden)@db/shop -> DB=db://u:(hidden)@db/shop
+            ~ environment: DB=db://u:(hidden)@db/shop -> DB=db://u:(hidden)@db/shop
   changed   config shop_conf
             ~ Data: login (hidden) -> login (hidden)
   changed   secret shop_password
             ~ Data: (hidden) -> (hidden)
   changed   hook shop_migrate
-            ~ TaskTemplate.ContainerSpec.Env: TO=1 -> TO=2
+            ~ environment: TO=1 -> TO=2
   changed   chart
             ~ Version: 1 -> 2
   changed   values
@@ -87,7 +87,7 @@ func TestCompareNoticesOrderButNotEmptyFields(t *testing.T) {
 	expectChanges(t, specdiff.Masker{}.Compare(from, to), " none\n")
 	from.Hooks[0].Service.TaskTemplate.ContainerSpec.Args = []string{"cp", "a", "b"}
 	to.Hooks[0].Service.TaskTemplate.ContainerSpec.Args = []string{"cp", "b", "a"}
-	expectChanges(t, specdiff.Masker{}.Compare(from, to), "\n  changed   hook shop_migrate\n            ~ TaskTemplate.ContainerSpec.Args: cp a b -> cp b a\n")
+	expectChanges(t, specdiff.Masker{}.Compare(from, to), "\n  changed   hook shop_migrate\n            ~ command: cp a b -> cp b a\n")
 }
 
 func TestDriftIsFromDeployedToLive(t *testing.T) {
@@ -102,10 +102,10 @@ func TestDriftIsFromDeployedToLive(t *testing.T) {
   removed   service shop_db
   added     service shop_debug
   changed   service shop_web
-            ~ Mode.Replicated.Replicas: 2 -> 5
-            - TaskTemplate.ContainerSpec.Env: A=1
-            ~ TaskTemplate.ContainerSpec.Env: B=1 -> B=2
-            + TaskTemplate.ContainerSpec.Env: C=3
+            ~ deploy.replicas: 2 -> 5
+            - environment: A=1
+            ~ environment: B=1 -> B=2
+            + environment: C=3
   rotated   secret shop_password
 `)
 }

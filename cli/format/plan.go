@@ -67,7 +67,7 @@ func writeAction(w io.Writer, a stackspec.Action) {
 			fmt.Fprintf(w, "%s%s\n", planIndent, moved)
 			lines = slices.DeleteFunc(lines, func(l specdiff.Line) bool { return l.Path == "TaskTemplate.ContainerSpec.Image" })
 		}
-		writeLines(w, planIndent, lines)
+		writeLines(w, planIndent, inCompose(lines))
 	case a.New != nil && a.New.TaskTemplate.ContainerSpec != nil:
 		fmt.Fprintf(w, "%simage %s\n", planIndent, Image(a.New.TaskTemplate.ContainerSpec.Image))
 	}

@@ -16,14 +16,17 @@ import (
 // RevisionRow is a line of `service history`.
 type RevisionRow struct {
 	Changed, CreatedAt, CreatedSince, ID, Image, Note, Tasks string
+	// Settings is Changed with the keys of compose files.
+	Settings string `json:"-"`
 }
 
 // RevisionTable is the table of `service history`.
 func RevisionTable() Table {
 	return Table{
-		Default: "{{.ID}}\t{{.CreatedSince}}\t{{.Image}}\t{{.Tasks}}\t{{.Changed}}\t{{.Note}}",
+		Default: "{{.ID}}\t{{.CreatedSince}}\t{{.Image}}\t{{.Tasks}}\t{{.Settings}}\t{{.Note}}",
 		Headers: map[string]string{
 			"ID": "REVISION", "CreatedSince": "CREATED", "CreatedAt": "CREATED AT", "Image": "IMAGE", "Tasks": "TASKS", "Changed": "CHANGED", "Note": "NOTE",
+			"Settings": "CHANGED",
 		},
 	}
 }
@@ -40,7 +43,9 @@ func RevisionRows(h api.Revisions, now time.Time) []RevisionRow {
 			row.Image = Image(c.Image)
 		}
 		if i+1 < len(h.Revisions) {
-			row.Changed = changed(h.Revisions[i+1], r)
+			lines := revisionLines(h.Revisions[i+1], r)
+			row.Changed = changed(lines)
+			row.Settings = changed(inCompose(lines))
 		}
 		rows = append(rows, row)
 	}
@@ -62,10 +67,10 @@ func note(r api.Revision) string {
 }
 
 // changed names the fields that differ, each by the last part of its path.
-func changed(from, to api.Revision) string {
+func changed(lines []specdiff.Line) string {
 	const most = 3
 	var names []string
-	for _, l := range revisionLines(from, to) {
+	for _, l := range lines {
 		path, _, _ := strings.Cut(l.Path, "[")
 		name := path[strings.LastIndexByte(path, '.')+1:]
 		if !slices.Contains(names, name) {
@@ -95,7 +100,7 @@ func WriteDiff(w io.Writer, service string, from, to api.Revision) error {
 	if _, err := fmt.Fprintf(w, "service %s: revision %d to %d\n", service, from.Number, to.Number); err != nil {
 		return err
 	}
-	for _, l := range revisionLines(from, to) {
+	for _, l := range inCompose(revisionLines(from, to)) {
 		if _, err := fmt.Fprintf(w, "%c %s: %s\n", l.Sign, l.Path, l.Veiled()); err != nil {
 			return err
 		}
@@ -119,11 +124,22 @@ func WriteStackDiff(w io.Writer, title string, from, to stackspec.Spec) error {
 			if len(lines) > 0 {
 				fmt.Fprintf(&out, "  %s\n", p.Name)
 			}
+			if strings.HasPrefix(p.Name, "service ") {
+				lines = inCompose(lines)
+			}
 			writeLines(&out, "    ", lines)
 		}
 	}
 	_, err := io.WriteString(w, out.String())
 	return err
+}
+
+// inCompose gives the lines of a service the keys and units of a compose file.
+func inCompose(lines []specdiff.Line) (converted []specdiff.Line) {
+	for _, l := range lines {
+		converted = append(converted, l.InCompose())
+	}
+	return converted
 }
 
 func writeLines(w io.Writer, indent string, lines []specdiff.Line) {

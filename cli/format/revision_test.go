@@ -62,7 +62,7 @@ func TestHistoryShowsChangesOfRoutes(t *testing.T) {
 		t.Errorf("%+v", rows)
 	}
 	var out bytes.Buffer
-	if err := WriteDiff(&out, "web", h.Revisions[1], h.Revisions[0]); err != nil || !strings.Contains(out.String(), "- Routes: ") {
+	if err := WriteDiff(&out, "web", h.Revisions[1], h.Revisions[0]); err != nil || !strings.Contains(out.String(), "- x-route: ") {
 		t.Errorf("%q, %v", &out, err)
 	}
 }

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"fmt"
 	"sort"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	"shoal/api/specdiff"
 	"shoal/api/stackspec"
+	"shoal/internal/author"
 	"shoal/internal/plain"
 )
 
@@ -50,20 +52,30 @@ func StackRows(stacks []stackspec.Stack, now time.Time) []StackRow {
 type StackRevisionRow struct {
 	Changed, CreatedAt, CreatedSince, ID, Note, Outcome, Services string
 	Author, Images, Message                                       string `json:",omitempty"`
+	// Commit is abbreviated, and ends in "+" if there were local changes.
+	Commit, Subject string `json:",omitempty"`
+	// These shorten other fields, so that the default table fits a terminal.
+	Status, By, Description string `json:"-"`
 }
 
 // StackRevisions is the table of `stack history`.
 func StackRevisions() Table {
 	return Table{
-		Default: "{{.ID}}\t{{.CreatedSince}}\t{{.Services}}\t{{.Outcome}}\t{{.Changed}}\t{{.Note}}\t{{.Author}}\t{{.Images}}\t{{.Message}}",
+		Default: "{{.ID}}\t{{.CreatedSince}}\t{{.Status}}\t{{.Commit}}\t{{.By}}\t{{.Description}}",
 		Headers: map[string]string{
 			"ID": "REVISION", "CreatedSince": "CREATED", "CreatedAt": "CREATED AT", "Services": "SERVICES", "Outcome": "OUTCOME", "Changed": "CHANGED", "Note": "NOTE",
 			"Author": "AUTHOR", "Images": "NEW IMAGES", "Message": "MESSAGE",
+			"Commit": "COMMIT", "Subject": "SUBJECT", "Status": "STATUS", "By": "AUTHOR", "Description": "DESCRIPTION",
 		},
 	}
 }
 
-const messageWidth = 72
+const (
+	messageWidth = 72
+	// With these, the default table has at most 120 columns.
+	authorWidth      = 23
+	descriptionWidth = 38
+)
 
 // StackRevisionRows makes the rows of revisions, newest first.
 func StackRevisionRows(revisions []stackspec.Revision, now time.Time) []StackRevisionRow {
@@ -89,9 +101,38 @@ func StackRevisionRows(revisions []stackspec.Revision, now time.Time) []StackRev
 		if i+1 < len(revisions) {
 			row.Changed = changedParts(revisions[i+1].Spec, r.Spec)
 		}
+		row.Commit = plain.Line(r.Commit.Short(), 0)
+		row.Subject = plain.Line(r.Commit.Subject, 0)
+		row.Status = revisionStatus(r)
+		row.By = author.Brief(plain.Line(r.Author, 0), authorWidth)
+		row.Description = plain.Cut(describeRevision(r, row), descriptionWidth)
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+func revisionStatus(r stackspec.Revision) string {
+	switch {
+	case r.Current && r.Outcome == stackspec.Failed:
+		return "failed, current"
+	case r.Current:
+		return "current"
+	case r.Previous:
+		return "previous"
+	}
+	return string(r.Outcome)
+}
+
+// describeRevision prefers what people have written to the list of what has changed.
+func describeRevision(r stackspec.Revision, row StackRevisionRow) string {
+	message := row.Message
+	if row.Commit != "" && strings.HasPrefix(message, row.Commit) { // that of a Git source repeats the commit
+		message = ""
+	}
+	if r.RollbackTo != 0 {
+		return strings.TrimSuffix(fmt.Sprintf("rollback to %d: %s", r.RollbackTo, cmp.Or(message, row.Subject)), ": ")
+	}
+	return cmp.Or(message, row.Subject, row.Images, row.Changed)
 }
 
 // changedParts names what differs between two specs of a stack.

@@ -147,7 +147,7 @@ func (s *shopApp) install(t *testing.T) {
 }
 
 func (s *shopApp) upgrade(t *testing.T) {
-	const scaled = "Mode.Replicated.Replicas: 2 -> 1"
+	const scaled = "deploy.replicas: 2 -> 1"
 	s.run(t, "diff shop "+s.chart+" --exit-code", 0)
 	harness.Shoal(t, s.Host(1), "service", "scale", "--detach", "shop_web=1")
 	s.run(t, "diff shop --exit-code", 2, scaled)
@@ -209,7 +209,7 @@ func (s *shopApp) removeVolumes(t *testing.T) {
 
 func (s *shopApp) checkNoPasswords(t *testing.T) {
 	audit := harness.Shoal(t, s.Host(1), "audit", "--last", "1000")
-	if !strings.Contains(audit, "/releases/shop") {
+	if !strings.Contains(audit, "started to deploy release shop") {
 		t.Errorf("the audit log lacks the release:\n%s", audit)
 	}
 	s.checkAbsent(t, "the audit log", []byte(audit))

@@ -107,6 +107,9 @@ func TestWhoChangedWhatIsWrittenDown(t *testing.T) {
 			joins++
 			continue
 		}
+		if a.Action == "" || strings.Contains(a.Action, "/") {
+			t.Errorf("record %s is no sentence", text)
+		}
 		if a.Who == "client alice" && a.What[0] == "put secret hers" {
 			mine["hers"]++
 			continue

@@ -42,7 +42,7 @@ func TestKeysWithShoalsCommands(t *testing.T) {
 	}
 	manager.typed("", "certificate", "alice", t.TempDir()+"/alice")
 	out := manager.typed("", "audit", "--last", "20")
-	for _, want := range []string{"join token from 127.", "put credential alice", "put cluster "} {
+	for _, want := range []string{"join token from 127.", "issued certificate alice", "changed the cluster's settings"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("audit lacks %q:\n%s", want, out)
 		}

@@ -5,6 +5,8 @@ package author
 import (
 	"strings"
 	"unicode"
+
+	"shoal/internal/plain"
 )
 
 const (
@@ -37,14 +39,7 @@ func Join(stated, verified string) string {
 // Brief shortens the result of Join to a width. A stated name keeps its mark.
 func Brief(author string, width int) string {
 	if stated, _, isStated := strings.Cut(author, separator); isStated {
-		return cut(stated, width-len(mark)) + mark
+		return plain.Cut(stated, width-len(mark)) + mark
 	}
-	return cut(author, width)
-}
-
-func cut(text string, width int) string {
-	if runes := []rune(text); len(runes) > width {
-		return string(runes[:max(width-1, 0)]) + "…"
-	}
-	return text
+	return plain.Cut(author, width)
 }

@@ -3,6 +3,8 @@ package app
 import (
 	"context"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"shoal/api/appspec"
@@ -11,6 +13,7 @@ import (
 	"shoal/cli/chart/source"
 	"shoal/cli/command"
 	"shoal/cli/command/stack"
+	"shoal/cli/internal/gitsync/checkout"
 	"shoal/cli/kube"
 	"shoal/internal/apierr"
 )
@@ -213,6 +216,11 @@ func (r *release) render(ctx context.Context, ref string, flags *revisionFlags, 
 	if err != nil {
 		return nil, err
 	}
+	if !preview {
+		commit, warnings := checkout.Commit(committedFiles(ref, flags.values.Files)...)
+		next.request.Commit = commit
+		r.shell.Warn(warnings)
+	}
 	rendered, err := chart.Render(ctx, loaded, options)
 	if err != nil {
 		return nil, next.mask.Error(err)
@@ -236,6 +244,15 @@ func (r *release) render(ctx context.Context, ref string, flags *revisionFlags, 
 		return nil, next.mask.Error(err)
 	}
 	return next, next.mask.Error(flags.images.Resolve(ctx, &masked, r.Name, content, next.previous.Hooks, bundled))
+}
+
+// committedFiles returns the file whose commit a revision records: that of a chart's directory, or else the first values.
+func committedFiles(ref string, values []string) []string {
+	definition := filepath.Join(ref, "Chart.yaml")
+	if _, err := os.Stat(definition); err == nil {
+		return []string{definition}
+	}
+	return values[:min(len(values), 1)]
 }
 
 func (r *release) renderOptions(ctx context.Context, flags *revisionFlags, upgrade bool) (o chart.RenderOptions, err error) {

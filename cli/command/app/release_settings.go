@@ -10,9 +10,11 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/appspec"
+	"shoal/api/stackspec"
 	"shoal/cli/chart"
 	"shoal/cli/command"
 	"shoal/cli/command/stack"
+	"shoal/internal/apierr"
 )
 
 // settingFlags are the options that are stored with a release.
@@ -83,10 +85,18 @@ func (r *release) sendDeploy(ctx context.Context, request appspec.Deploy) (appsp
 	if request.Content.Settings != nil {
 		warnings = append(warnings, settingsWarning)
 	}
-	result, err := r.api.DeployRelease(ctx, r.Name, request)
+	send := func() (appspec.Result, error) {
+		result, err := r.api.DeployRelease(ctx, r.Name, request)
+		if apierr.UnknownField(err) == "Commit" { // such a manager records none
+			request.Commit = stackspec.Commit{}
+			return r.api.DeployRelease(ctx, r.Name, request)
+		}
+		return result, err
+	}
+	result, err := send()
 	if len(warnings) > 0 && mayBeUnsupported(err) {
 		request.Wait, request.Content.Settings = appspec.WaitBeforeHooks, nil
-		result, err = r.api.DeployRelease(ctx, r.Name, request)
+		result, err = send()
 		result.Warnings = append(result.Warnings, warnings...)
 	}
 	return result, err

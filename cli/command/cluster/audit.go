@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"shoal/api/client"
 	"shoal/cli/command"
+	"shoal/internal/plain"
 )
 
 // AuditCommand returns `shoal audit`.
@@ -22,7 +24,8 @@ func AuditCommand(s *command.Shell) *command.Command {
 	f.Choice(&form, "format", "Output format", "table", "json").Def("table")
 	return &command.Command{
 		Name: "audit", Operands: "[OPTIONS]", Short: "Show the audit log",
-		Long:  "Managers keep the last 10,000 changes made by users. Automatic changes are not recorded.",
+		Long: "Managers keep the last 10,000 changes made by users, and their uses of exec, attach, cp and port-forward.\n" +
+			"Automatic changes are not recorded. JSON also has the API call and the changed objects. See also: shoal history.",
 		Flags: f,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			found, err := api.Audit(ctx, int(last))
@@ -34,9 +37,10 @@ func AuditCommand(s *command.Shell) *command.Command {
 				return s.PrintJSON(found)
 			}
 			w := tabwriter.NewWriter(s.Out, 0, 0, 3, ' ', 0)
-			fmt.Fprintln(w, "TIME\tWHO\tWHAT\tCALL")
+			fmt.Fprintln(w, "TIME\tWHO\tWHAT")
 			for _, a := range found {
-				fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", a.At.Local().Format(time.DateTime), a.Who, strings.Join(a.What, ", "), a.Call)
+				action := cmp.Or(a.Action, strings.Join(a.What, ", ")) // older managers have no sentence
+				fmt.Fprintf(w, "%s\t%s\t%s\n", a.At.Local().Format(time.DateTime), plain.Line(a.Who, 0), plain.Line(action, 0))
 			}
 			return w.Flush()
 		}),

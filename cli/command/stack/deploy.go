@@ -14,6 +14,7 @@ import (
 	"shoal/cli/command/service"
 	"shoal/cli/compose"
 	"shoal/cli/format"
+	"shoal/cli/internal/gitsync/checkout"
 	"shoal/cli/progress"
 	"shoal/internal/apierr"
 )
@@ -44,6 +45,17 @@ type deployFlags struct {
 	refusesService bool // as the name of a new stack
 
 	source locator // nil unless the spec was read from files
+	commit stackspec.Commit
+}
+
+// readCommit notes the commit of the files. It runs before images are built, which takes long enough to edit them.
+func (d *deployFlags) readCommit(s *command.Shell, files []string) {
+	if d.plan {
+		return
+	}
+	commit, warnings := checkout.Commit(files...)
+	d.commit = commit
+	s.Warn(warnings)
 }
 
 // locator adds files and lines to a manager's warnings and errors.
@@ -148,6 +160,7 @@ func resend(ctx context.Context, write func(context.Context) (stackspec.Plan, er
 func postDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, spec stackspec.Spec) (plan stackspec.Plan, err error) {
 	request := stackspec.Deploy{Spec: spec, Plan: d.plan, Prune: d.prune, ResetReplicas: d.resetReplicas, Atomic: d.atomic, Timeout: d.wait.Timeout}
 	request.Message = d.message
+	request.Commit = d.commit
 	request.AllowSecondWriter = d.allowSecondWriter
 	send := func(ctx context.Context) (stackspec.Plan, error) { return api.DeployStack(ctx, name, request) }
 	plan, err = resend(ctx, send)
@@ -164,6 +177,10 @@ func postDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *de
 	}
 	if apierr.UnknownField(err) == "AllowSecondWriter" { // such a manager always allows it
 		request.AllowSecondWriter = false
+		plan, err = resend(ctx, send)
+	}
+	if apierr.UnknownField(err) == "Commit" { // such a manager records none
+		request.Commit = stackspec.Commit{}
 		plan, err = resend(ctx, send)
 	}
 	err = withUpgradeAdvice(err)

@@ -98,6 +98,7 @@ func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name strin
 	}
 	s.Warn(p.Warnings)
 	d.source = p
+	d.readCommit(s, p.Files())
 	rights, err := rightsFor(ctx, api, p)
 	if err != nil {
 		return nil, err

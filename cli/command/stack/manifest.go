@@ -67,13 +67,14 @@ func readManifests(ctx context.Context, s *command.Shell, d *deployFlags, name s
 	if err != nil {
 		return nil, err
 	}
+	var paths []string
+	for _, f := range files {
+		paths = append(paths, f.Name)
+	}
 	if !d.wait.Quiet {
-		var paths []string
-		for _, f := range files {
-			paths = append(paths, f.Name)
-		}
 		printFiles(s.Err, paths)
 	}
+	d.readCommit(s, paths)
 	s.Warn(append(result.Warnings, differences...))
 	d.source = result
 	return &result.Spec, resolveImages(ctx, s, api, &d.images, name, &result.Spec, nil)

@@ -33,7 +33,8 @@ func stackHistory(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "history", Operands: "[OPTIONS] STACK", Short: "List the revisions of a stack",
 		Long: "Each deployment that changes the stack creates a revision. The last 25 are kept.\n" +
-			"See also: shoal stack diff, shoal stack rollback --to, shoal stack get --revision.",
+			"A commit that ends in '+' had local changes. --format also supports .Author, .Subject, .Message, .Outcome, .Changed and .Images.\n" +
+			"See also: shoal history, shoal stack diff, shoal stack rollback --to, shoal stack get --revision.",
 		Flags: f, Min: 1, Max: 1, Completes: "stack",
 		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
 			all, err := stackRevisions(ctx, api, args[0])
