@@ -171,11 +171,9 @@ func TestHistoryKeepsAProblemAfterItsEnd(t *testing.T) {
 	t.Parallel()
 	manager := form(t, 1, 0).machines[0]
 	admin := manager.admin(t)
-	file := func(mode string) string {
-		return "services: {job: {image: 'web:1', command: [exit, '" + mode + "'], deploy: {mode: replicated-job, x-schedule: '@yearly', x-job: {retries: 0}}}}"
-	}
-	admin.must(admin.deployLine("shop", file("1")))
-	admin.refused("job run shop_job")
+	const file = "services: {job: {image: 'web:1', command: [exit, '1'], deploy: {mode: replicated-job, x-schedule: '@yearly', x-job: {retries: 0}}}}"
+	admin.must(admin.deployLine("shop", file))
+	admin.must("job run shop_job")
 	admin.awaitText("history shop", "(ongoing)")
 	admin.must("stack rm shop")
 	admin.awaitText("history shop", ", until ")
@@ -235,7 +233,7 @@ func TestAccessToContainersIsAuditedWithoutAQuorum(t *testing.T) {
 	}
 	run(follower, worker.engine.Containers()[0].ID, "/usr/bin/psql", "-c", "hunter2")
 	run(leader, leader.engine.Containers()[0].ID, "PASSWORD=hunter2 sh")
-	_, _ = team.try("exec shop_web.h2 env") // the fake command exits with 7
+	_, _ = team.try("exec -i shop_web.h2 env") // the fake command exits with 7
 	_ = follower.api.CopyToContainer(t.Context(), "shop_web.h1", "/srv", strings.NewReader(""), container.CopyToContainerOptions{})
 	for _, action := range []string{"ran psql in container shop_web.", "ran a command in", "ran env in", `copied files to "/srv" in`} {
 		lacks(t, admin.awaitText("audit", action), "hunter2")
