@@ -1,6 +1,7 @@
 package specdiff
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -50,17 +51,19 @@ func Settings(lines []Line) string {
 	var images, others []string
 	isRebuilt := false
 	for _, l := range lines {
-		switch l.Path {
-		case buildPath:
-			isRebuilt = true
-		case imagePath:
+		switch {
+		case l.Path == buildPath:
+			isRebuilt = isRebuilt || l.Sign == '+'
+		case l.Path == imagePath:
 			images = append(images, Image(l.Value))
+		case strings.HasPrefix(l.Path, "TaskTemplate.Placement.Platforms"): // they come with the image
 		default:
 			others = append(others, settingOf(l, lines))
 		}
 	}
 	slices.Sort(others)
-	return strings.Join(atMost(append(imageSetting(images, isRebuilt), slices.Compact(others)...), maxSummarySettings), ", ")
+	settings := append(imageSetting(images, isRebuilt), slices.Compact(others)...)
+	return cmp.Or(strings.Join(atMost(settings, maxSummarySettings), ", "), "source of the image")
 }
 
 // imageSetting takes the names of the image in the order of Lines: the new one is last.

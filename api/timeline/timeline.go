@@ -14,9 +14,10 @@ const Path = "/shoal/v1/history"
 const (
 	// Retention is how long failures and ended problems are kept.
 	Retention = 7 * 24 * time.Hour
-	// DefaultLimit and MaxLimit bound the entries of a response.
+	// DefaultLimit bounds the entries of a response.
 	DefaultLimit = 1000
-	MaxLimit     = 10000
+	// MaxLimit is the highest Query.Limit.
+	MaxLimit = 10000
 )
 
 // Kind is what an entry is about.

@@ -72,9 +72,9 @@ func StackRevisions() Table {
 
 const (
 	messageWidth = 72
-	// With these, the default table has at most 120 columns.
+	// With these, the default table has about 120 columns.
 	authorWidth      = 23
-	descriptionWidth = 38
+	descriptionWidth = 36
 )
 
 // StackRevisionRows makes the rows of revisions, newest first.

@@ -64,6 +64,7 @@ func TestGit(t *testing.T) {
 	s.push("version 2", "sed -i s/VERSION=1/VERSION=2/ compose.yaml", "deployed")
 	s.serves("version 2")
 	s.admin.Expect(t, "shoal stack history shop", 0, "version 2")
+	s.admin.Expect(t, "shoal history shop", 0, "added a Git source to stack shop", "of stack shop, from commit ", `"version 2`)
 	<-overHTTPS
 	s.restartOwnDaemon()
 	s.checkRightsOfSocket()

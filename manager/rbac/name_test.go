@@ -133,7 +133,7 @@ func TestAReferencedNameStaysWithItsOwner(t *testing.T) {
 
 // harmless matches the stored names that give whoever takes them no control.
 var harmless = regexp.MustCompile(strings.Join([]string{
-	`^(revision|stackrevision|releasecontent|release|failure|failurecount|scalingdecision|task|node|volume) |Previous|LastFailover`, // records
+	`^(audit|revision|stackrevision|releasecontent|release|failure|failurecount|scalingdecision|task|node|volume) |Previous|LastFailover`, // records
 	`ContainerSpec\.`,          // containers use IDs
 	`Plugin$`,                  // only admins run drivers
 	`^gitsource ServiceName`,   // only a service with the source's label counts

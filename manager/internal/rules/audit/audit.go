@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"shoal/api"
 	"shoal/api/specdiff"
@@ -227,4 +228,17 @@ func Accesses(v *state.View) (records []*state.Audit) {
 		}
 	}
 	return records
+}
+
+// Removals returns when users have last asked to remove stacks or to uninstall their releases, by name.
+func Removals(v *state.View) map[string]time.Time {
+	times := map[string]time.Time{}
+	for a := range v.Audits() {
+		for _, stack := range a.Stacks {
+			if a.Call == "DELETE /shoal/v1/stacks/"+stack || a.Call == "POST /shoal/v1/releases/"+stack+"/uninstall" {
+				times[stack] = a.Time()
+			}
+		}
+	}
+	return times
 }

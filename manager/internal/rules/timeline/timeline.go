@@ -12,6 +12,7 @@ import (
 	"shoal/api/timeline"
 	"shoal/internal/apierr"
 	"shoal/internal/plain"
+	"shoal/manager/internal/rules/audit"
 	"shoal/manager/query"
 	"shoal/manager/rbac"
 	"shoal/raftstore/state"
@@ -27,6 +28,7 @@ type builder struct {
 	now            time.Time
 
 	createdAt map[string]time.Time // of stacks; zero: there is none
+	removedAt map[string]time.Time // of stacks, as last requested
 	out       timeline.Timeline
 }
 
@@ -34,6 +36,7 @@ type builder struct {
 func Build(v *state.View, rights *access.Rights, q timeline.Query, now time.Time) (timeline.Timeline, error) {
 	b := &builder{whole: v.Whole(), visible: rbac.View(v.Whole(), rights), rights: rights, query: q, now: now}
 	b.createdAt = map[string]time.Time{}
+	b.removedAt = audit.Removals(b.whole)
 	b.out.Entries = []timeline.Entry{}
 	if rights != nil && q.Stack != "" {
 		if err := rbac.CheckStack(*rights, q.Stack); err != nil {
@@ -89,7 +92,8 @@ func (b *builder) isOfCurrentStack(stack string, at time.Time) bool {
 		return true
 	}
 	createdAt := b.creationOf(stack)
-	return !createdAt.IsZero() && !at.Before(createdAt)
+	// A deploy during a removal takes over the record of the stack, with its time of creation.
+	return !createdAt.IsZero() && !at.Before(createdAt) && at.After(b.removedAt[stack])
 }
 
 func (b *builder) creationOf(stack string) time.Time {

@@ -133,6 +133,13 @@ func TestRoles(t *testing.T) {
 	}
 }
 
+func TestADeployDuringARemovalInheritsNoPast(t *testing.T) {
+	h := night(t)
+	h.put(40, &state.Audit{ID: "40", Call: "DELETE /shoal/v1/stacks/shop", Action: "removed stack shop", Topic: timeline.Change, Stacks: []string{"shop"}})
+	h.put(41, &state.Stack{Name: "shop"}, &state.StackRevision{Stack: "shop", Number: 3, Author: "next team"})
+	h.expect(&access.Rights{Role: access.Deployer, Stacks: []string{"shop"}}, timeline.Query{Stack: "shop"}, "41 deploy: next team deployed revision 3 of stack shop")
+}
+
 func TestARangeHasTheProblemsThatOverlapIt(t *testing.T) {
 	h := night(t)
 	h.expect(nil, timeline.Query{Since: minute(20), Until: minute(25)}, "17 problem: shop_web is down; a cause", "18 problem: h2 is down; a cause")
