@@ -70,7 +70,7 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 	if err := json.Unmarshal(call("POST /attachments", fmt.Sprintf(`{"Network":"shop_net","NodeID":%q,"Name":"c"}`, m.id()), http.StatusCreated), &attachment); err != nil {
 		t.Fatal(err)
 	}
-	for path := range strings.FieldsSeq(`version healthz livez readyz metrics status preflight doctor why/shop_web audit?last=5
+	for path := range strings.FieldsSeq(`version healthz livez readyz metrics status preflight doctor why/shop_web audit?last=5 history
 		debug/heap features join-token/worker?expires=1h backup backup/key services/shop_web/revisions rebalance?service=shop_web
 		stacks stacks/shop stacks/shop/revisions secrets/shop_key/versions configs/shop_conf/versions attachments
 		usage/nodes usage/nodes/h1/history usage/services?service=shop_web usage/services/shop_web/history
