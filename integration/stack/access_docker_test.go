@@ -61,7 +61,7 @@ func teams(t *testing.T, s *harness.Site) {
 
 	user(fmt.Sprintf(`ci ca show >ca.pem && curl -sS --cacert ca.pem -H "Authorization: Bearer %s" https://%s:2377/services`, token, s.Host(1).Addr), 0, "team_web")
 	user("ci network rm ingress", 1, "only an admin")
-	user("(export SHOAL_TOKEN=$(shoal token create -q --role viewer ada); shoal service diff team_web); shoal token rm ada", 0, "Replicas")
+	user("(export SHOAL_TOKEN=$(shoal token create -q --role viewer ada); shoal service diff team_web); shoal token rm ada", 0, "deploy.replicas")
 
 	user(`await() { for i in $(seq 600); do grep -q "$1" "$2" && return; sleep 0.1; done; exit 1; }
 		(ci exec team_web.1 /bin/web talk 20 1; echo "exec ended $?") >terminal 2>&1 &
