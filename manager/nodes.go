@@ -53,7 +53,7 @@ func newNodeClient(s *local) *nodeClient {
 	})
 	c.relay = relay.New(relay.Config{Dial: c.dialNodeID, Log: s.log})
 	c.logs = logs.New(logs.Config{
-		Store: s.store, Log: s.log,
+		Store: s.store, Log: s.log, Call: c.byID.RoundTrip,
 		Open: func(ctx context.Context, nodeID, containerID string, query url.Values) (io.ReadCloser, error) {
 			return c.openEngine(ctx, nodeID, "/containers/"+containerID+"/logs", query)
 		},

@@ -54,6 +54,9 @@ type Config struct {
 	ImageGCFree int64
 	// ImageExpiry is how long an image stays after the last revision that used it; 0: until disk space is low.
 	ImageExpiry time.Duration
+	// LogRetention and LogMaxBytes are those of worker.Config.
+	LogRetention *time.Duration
+	LogMaxBytes  int64
 	// Daemon means that the node has the process to itself: it lowers its OOM score, and announces its restart.
 	Daemon bool
 }

@@ -9,6 +9,7 @@ import (
 	"shoal/api"
 	"shoal/api/access"
 	"shoal/api/route"
+	"shoal/api/tasklog"
 	"shoal/internal/wire"
 	"shoal/manager"
 	"shoal/manager/authz"
@@ -22,13 +23,15 @@ import (
 // endpoints are the handlers of the route.Node routes.
 func (n *Node) endpoints() authz.Handlers {
 	handlers := authz.Handlers{
-		"GET /_ping":              n.ping,
-		"GET /version":            n.engine.Version,
-		"GET " + authn.WhoamiPath: n.authenticator().Whoami,
-		"GET /info":               n.info,
-		"GET /events":             n.events,
-		"GET /services/{id}/logs": n.logs((*logs.Logs).Service),
-		"GET /tasks/{id}/logs":    n.logs((*logs.Logs).Task),
+		"GET /_ping":                               n.ping,
+		"GET /version":                             n.engine.Version,
+		"GET " + authn.WhoamiPath:                  n.authenticator().Whoami,
+		"GET /info":                                n.info,
+		"GET /events":                              n.events,
+		"GET /services/{id}/logs":                  n.logs((*logs.Logs).Service),
+		"GET /tasks/{id}/logs":                     n.logs((*logs.Logs).Task),
+		"GET " + tasklog.Path:                      n.logs((*logs.Logs).Search),
+		"DELETE " + tasklog.Path:                   n.logs((*logs.Logs).Delete),
 		"POST " + api.ForwardPath + "/{container}": n.withManager(engineproxy.ForwardPort),
 		"POST /swarm/init":                         wire.HandleJSON(n.handleInit),
 		"POST /swarm/join":                         wire.Handle(n.handleJoin),

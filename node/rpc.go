@@ -7,6 +7,7 @@ import (
 	"shoal/api/assignment"
 	"shoal/api/ingress"
 	"shoal/api/route"
+	"shoal/api/tasklog"
 	"shoal/api/usage"
 	"shoal/api/volumerpc"
 	"shoal/internal/httperr"
@@ -42,6 +43,8 @@ func (m *member) rpcs() authz.Handlers {
 		"GET " + ingress.ReportPath:            wire.HandleJSON(m.worker.IngressReport),
 		"POST " + assignment.RouteCheckPath:    wire.HandleJSON(m.worker.CheckRoutes),
 		"GET " + assignment.CertificatePath:    wire.HandleJSON(m.certificateValidity),
+		"POST " + tasklog.SearchPath:           wire.Handle(m.worker.SearchLogs),
+		"POST " + tasklog.DeletePath:           wire.Handle(m.worker.DeleteLogs),
 		"POST " + volumerpc.Path:               m.serveVolumes,
 		"POST " + volume.DataPath:              m.serveVolumeData,
 		relay.Path + "/":                       m.engineDoor().ServeHTTP,

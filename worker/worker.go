@@ -35,6 +35,7 @@ import (
 	"shoal/worker/internal/imageexport"
 	"shoal/worker/internal/imagegc"
 	"shoal/worker/internal/lease"
+	"shoal/worker/internal/logstore"
 	"shoal/worker/network"
 	"shoal/worker/pathcheck"
 	"shoal/worker/session"
@@ -99,6 +100,10 @@ type Config struct {
 	UnusedImages func(context.Context, []assignment.Image) (ids []string, err error)
 	// ImageExpiry removes those images after this long, whatever the free space. It is off if it or ImageGCFree is 0.
 	ImageExpiry time.Duration
+	// LogRetention is how long the logs of removed tasks are kept; nil: a week, unless the node was upgraded from
+	// a version without that. LogMaxBytes bounds them; default: 1 GiB.
+	LogRetention *time.Duration
+	LogMaxBytes  int64
 }
 
 // Engine is all that a worker needs of a Docker Engine. If it is a usage.Engine too,
@@ -129,6 +134,7 @@ type Worker struct {
 	presence *presence
 	images   *imagegc.Collector // nil with a fake engine
 	exports  *imageexport.Cache // likewise
+	logs     *logstore.Store    // likewise
 	close    func() error       // of the engine
 
 	hasSession atomic.Bool
@@ -152,6 +158,7 @@ func New(cfg Config) (*Worker, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.openLogStore()
 	last := w.remembered()
 	w.held = newHeld(last)
 	w.values.apply(assignment.Down{Values: last.Configs})
@@ -180,7 +187,7 @@ func New(cfg Config) (*Worker, error) {
 		Network: w.network, Report: w.report, OnEngine: w.onEngine,
 		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure, Sockets: cfg.Sockets,
 		TaskVolumes: w.newTaskVolumes(fileDir), NodeAddr: w.nodeAddr, Leases: w.openLeases(), DialMesh: dialMesh,
-		SendRequest:  w.sendRequest,
+		SendRequest: w.sendRequest, SaveLog: w.saveLog,
 		ImageVolumes: w.imageVolumes(), FetchMissing: w.fetchMissing(),
 		Offline: os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
 		Log:     cfg.Log, Registerer: cfg.Registerer,
@@ -193,7 +200,7 @@ func New(cfg Config) (*Worker, error) {
 
 // openEngine sets the engine and the volume agent. It returns nil for a test's engine that has no volumes.
 func (w *Worker) openEngine() (executor.Volumes, error) {
-	agent := volume.Config{StateDir: w.cfg.Dir, TaskLabel: executor.TaskLabel, Dial: w.cfg.DialNode, Log: w.log}
+	agent := volume.Config{StateDir: w.cfg.Dir, TaskLabel: executor.TaskLabel, Dial: w.cfg.DialNode, SaveLog: w.saveLog, Log: w.log}
 	agent.Wanted = func(taskID string) bool { return w.held.wanted(taskID) }
 	agent.Tasks = func() []assignment.Task { return w.held.tasks() }
 	switch given := w.engine.(type) {
@@ -324,6 +331,9 @@ func (w *Worker) Run(ctx context.Context) error {
 	}
 	if w.ingress != nil {
 		group.Go(func() error { return w.ingress.Run(ctx) })
+	}
+	if w.logs != nil {
+		group.Go(func() error { return w.logs.Run(ctx) })
 	}
 	if w.leases != nil {
 		group.Go(func() error { return w.renewLeases(ctx) })

@@ -15,6 +15,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/runspec"
+	"shoal/api/tasklog"
 	"shoal/internal/taskstate"
 )
 
@@ -142,6 +143,8 @@ type Spec struct {
 	// comes only with a task that is still to be prepared, if need be in a second
 	// copy of the spec. It is a secret: never log it.
 	RegistryAuth string `json:"registryAuth,omitempty"`
+	// LogOwner is recorded with the logs of the tasks.
+	LogOwner tasklog.Owner `json:"logOwner,omitzero"`
 }
 
 // StatusUpdate is the newest status of one task.

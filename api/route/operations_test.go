@@ -160,6 +160,7 @@ func operations() map[string]operation {
 	}
 	maps.Copy(all, autoscaleOperations())
 	maps.Copy(all, usageOperations())
+	maps.Copy(all, logOperations())
 	maps.Copy(all, overviewOperations())
 	maps.Copy(all, notifyOperations())
 	maps.Copy(all, volumeOperations())

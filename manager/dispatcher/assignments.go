@@ -161,7 +161,9 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 				task.Revision = 0
 			} else if full, had := sent[key]; !had || pulls[key] && !full {
 				sent[key] = pulls[key] || r.RegistryAuth == ""
-				line.Specs = append(line.Specs, withPortProbe(specOf(r.Effective(), pulls[key]), v.Service(t.ServiceID), v.Node(t.NodeID)))
+				spec := specOf(r.Effective(), pulls[key])
+				spec.LogOwner = logOwner(v, r)
+				line.Specs = append(line.Specs, withPortProbe(spec, v.Service(t.ServiceID), v.Node(t.NodeID)))
 			}
 		}
 		line.Tasks = append(line.Tasks, task)

@@ -12,8 +12,11 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"shoal/api/access"
 	"shoal/internal/backoff"
+	"shoal/internal/dockerlog"
 	"shoal/internal/taskstate"
+	"shoal/manager/rbac"
 	"shoal/raftstore/state"
 )
 
@@ -24,26 +27,49 @@ const (
 	quiet = 100 * time.Millisecond
 )
 
-// selection is which tasks' logs are wanted: a service's, or one.
+// selection is which tasks' logs are wanted: a stack's, a service's, or one.
 type selection struct {
-	serviceID, taskID string
-	tty               bool // the answer is not framed
+	stack, serviceID, taskID string
+	rights                   *access.Rights // of the caller, who may not see all services of the stack
+	revisions                []uint64       // of the service; empty: all
+	tty                      bool           // the answer is not framed
 }
 
 func (s selection) tasks(v *state.View) iter.Seq[*state.Task] {
-	if s.serviceID != "" {
-		return v.TasksOfService(s.serviceID)
-	}
 	return func(yield func(*state.Task) bool) {
 		if t := v.Task(s.taskID); t != nil {
 			yield(t)
 		}
+		for _, id := range s.serviceIDs(v) {
+			for t := range v.TasksOfService(id) {
+				isSelected := len(s.revisions) == 0 || slices.Contains(s.revisions, t.Revision)
+				if isSelected && !yield(t) {
+					return
+				}
+			}
+		}
 	}
+}
+
+func (s selection) serviceIDs(v *state.View) (ids []string) {
+	if s.serviceID != "" {
+		return []string{s.serviceID}
+	}
+	if s.stack == "" {
+		return nil
+	}
+	for service := range rbac.View(v, s.rights).ServicesOfStack(s.stack) {
+		ids = append(ids, service.ID)
+	}
+	return ids
 }
 
 // there reports whether what was selected still exists.
 func (s selection) there(v *state.View) bool {
-	if s.serviceID != "" {
+	switch {
+	case s.stack != "":
+		return v.HasStack(s.stack)
+	case s.serviceID != "":
 		return v.Service(s.serviceID) != nil
 	}
 	t := v.Task(s.taskID)
@@ -56,8 +82,9 @@ type collector struct {
 	options
 	selection
 
-	out  *output
-	seen map[string]bool // tasks whose logs are read, or were
+	out     *output
+	records *records        // instead of out
+	seen    map[string]bool // tasks whose logs are read, or were
 
 	mu      sync.Mutex
 	missing []string // why something is not there, once each
@@ -98,7 +125,7 @@ func (c *collector) run(ctx context.Context) error {
 	if failed := g.Wait(); failed != nil { // the reason why ctx has ended
 		return failed
 	}
-	if err != nil {
+	if err != nil || c.records != nil {
 		return err
 	}
 	return c.sayMissing()
@@ -139,5 +166,5 @@ func (c *collector) sayMissing() error {
 	f := form{framed: c.out.framed}
 	text := "Error grabbing logs: rpc error: code = Unknown desc = warning: incomplete log stream. some logs could not be retrieved for the following reasons: " +
 		strings.Join(c.missing, ", ") + "\n"
-	return c.out.write(f.append(nil, message{stream: systemError, text: []byte(text)}), false)
+	return c.out.write(f.append(nil, dockerlog.Message{Stream: dockerlog.SystemError, Text: []byte(text)}), false)
 }

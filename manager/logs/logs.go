@@ -1,5 +1,6 @@
 // Package logs answers GET /services/{id}/logs and /tasks/{id}/logs: it reads the
-// logs of tasks' containers on whatever nodes they are, and merges them.
+// logs of tasks' containers on whatever nodes they are, and merges them. For
+// /shoal/v1/logs, the nodes search their containers and saved logs themselves.
 //
 // It runs on the manager that is asked, from the manager's own replica of the
 // state, and writes nothing. What it holds is bounded for each container, and
@@ -19,6 +20,7 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/httperr"
+	"shoal/internal/noderpc"
 	"shoal/manager/api"
 	"shoal/manager/authz"
 	"shoal/manager/query"
@@ -38,13 +40,15 @@ type Config struct {
 	// Open reads the log of a container on a node: a query of the engine's GET
 	// /containers/ID/logs, and its answer. Required.
 	Open func(ctx context.Context, nodeID, containerID string, query url.Values) (io.ReadCloser, error)
+	// Call sends an RPC to the node whose ID is the host of its URL. Without it, all logs are read through Open.
+	Call noderpc.Sender
 	// Current reports whether the view has all that is confirmed; nil: always. If
 	// not, what is missing from it is waited for.
 	Current func(ctx context.Context) bool
 	Log     *slog.Logger // slog.Default()
 }
 
-// Logs serves the two calls.
+// Logs serves the calls.
 type Logs struct{ Config }
 
 // New returns Logs. It holds nothing between requests.

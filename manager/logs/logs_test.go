@@ -21,6 +21,7 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 	"go.uber.org/goleak"
 
+	"shoal/internal/dockerlog"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -165,7 +166,7 @@ func TestLogsOfTerminalsAreRaw(t *testing.T) {
 	service, revision := statetest.Service("tty", 1, func(s *swarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.TTY = true })
 	store, n := world()
 	store.Put(service, revision, statetest.Task("t1", "tty", 1, "n1", withContainer))
-	long := strings.Repeat("x", 3*readSize)
+	long := strings.Repeat("x", 3*dockerlog.ReadSize)
 	n.set("c-t1", fixed([]byte(at(1)+" "+long+"\r\n"+at(2)+" two\r\n")))
 	w := get(server(store, n), "/services/tty/logs?stdout=1&stderr=1")
 	if got := w.Body.String(); got != long+"\r\ntwo\r\n" || w.Header().Get("Content-Type") != "application/vnd.docker.raw-stream" {
@@ -377,7 +378,7 @@ func TestSlowReaderHoldsAllLogsBack(t *testing.T) {
 			idle = true
 		}
 	}
-	if sum == 0 || sum > 8*(batchSize+readSize) {
+	if sum == 0 || sum > 8*(batchSize+dockerlog.ReadSize) {
 		t.Errorf("%d bytes were taken from the nodes", sum)
 	}
 	cancel()

@@ -6,6 +6,8 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
+
+	"shoal/internal/dockerlog"
 )
 
 // batchSize is how much of one log is written before another one has its turn.
@@ -68,22 +70,22 @@ type form struct {
 }
 
 // append adds a message to a batch.
-func (f *form) append(batch []byte, m message) []byte {
+func (f *form) append(batch []byte, m dockerlog.Message) []byte {
 	start := len(batch)
 	if f.framed {
-		batch = append(batch, m.stream, 0, 0, 0, 0, 0, 0, 0)
+		batch = append(batch, m.Stream, 0, 0, 0, 0, 0, 0, 0)
 	}
-	if len(m.stamp) > 0 {
+	if len(m.Stamp) > 0 {
 		if f.timestamps {
-			batch = append(append(batch, m.stamp...), ' ')
+			batch = append(append(batch, m.Stamp...), ' ')
 		}
 		if f.details {
-			batch = append(append(batch, f.attributes(m.attrs)...), ' ')
+			batch = append(append(batch, f.attributes(m.Attrs)...), ' ')
 		}
 	}
-	batch = append(batch, m.text...)
+	batch = append(batch, m.Text...)
 	if f.framed {
-		binary.BigEndian.PutUint32(batch[start+4:], uint32(len(batch)-start-headerSize)) //nolint:gosec // at most limit.LogMessage and a little
+		binary.BigEndian.PutUint32(batch[start+4:], uint32(len(batch)-start-dockerlog.HeaderSize)) //nolint:gosec // at most limit.LogMessage and a little
 	}
 	return batch
 }

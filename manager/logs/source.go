@@ -10,7 +10,9 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/tasklog"
 	"shoal/internal/backoff"
+	"shoal/internal/dockerlog"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -25,8 +27,9 @@ type source struct {
 	fresh      bool              // it came while logs were followed
 	form       form
 
-	last  string // time of the last line that was written
-	broke error  // the client has gone
+	last      string    // time of the last line that was written
+	sentUntil time.Time // the same for records
+	broke     error     // the client has gone
 }
 
 // follow reads the log until the task has ended. While its node is out of
@@ -35,12 +38,12 @@ func (s *source) follow(ctx context.Context) error {
 	wait := backoff.Backoff{Min: 200 * time.Millisecond, Max: 5 * time.Second}
 	said := false
 	for {
-		before, ended := s.last, s.ended()
+		before, sentBefore, ended := s.last, s.sentUntil, s.ended()
 		err := s.copy(ctx)
 		if s.broke != nil || ctx.Err() != nil {
 			return s.broke
 		}
-		if s.last != before {
+		if s.last != before || s.sentUntil.After(sentBefore) {
 			wait.Reset()
 			said = false
 		}
@@ -66,26 +69,34 @@ func (s *source) ended() bool {
 	return t == nil || t.Status.State.Terminal() || s.container.Init && slices.Index(s.siblings, s.container) < initializing(t, s.siblings)
 }
 
-// idleTime is how long an engine has for the next piece of a log that is not
-// followed, and so has an end: one that is stuck must not hide the others. 10s:
-// an engine that takes longer is as good as lost.
-const idleTime = 10 * time.Second
-
 // copy writes the log to its present end, or for ever.
 func (s *source) copy(ctx context.Context) error {
-	ctx, idle := newIdle(ctx, s.options.follow)
-	defer idle.end()
-	stream, err := s.Open(ctx, s.task.NodeID, s.container.Ref, s.query(s.last, s.fresh))
+	if s.records != nil {
+		return s.copyRecords(ctx)
+	}
+	open := func(ctx context.Context) (io.ReadCloser, error) {
+		return s.Open(ctx, s.task.NodeID, s.container.Ref, s.query(s.last, s.fresh))
+	}
+	var stream io.ReadCloser
+	var err error
+	if s.options.follow {
+		stream, err = open(ctx)
+	} else {
+		stream, err = dockerlog.OpenFinite(ctx, open)
+	}
+	if errors.Is(err, dockerlog.ErrIdle) {
+		return s.interrupted(err)
+	}
 	if err != nil {
-		return idle.reason(ctx, s.node, err)
+		return err
 	}
 	defer stream.Close()
-	r := newReader(idle.reader(stream), !s.container.TTY, s.details)
+	r := dockerlog.NewReader(stream, !s.container.TTY, s.details)
 	var batch []byte
-	var stamp [stampSize]byte
+	var stamp [dockerlog.StampSize]byte
 	for {
-		m, err := r.next()
-		if (err != nil || m.stream == systemError) && len(batch) > 0 {
+		m, err := r.Next()
+		if (err != nil || m.Stream == dockerlog.SystemError) && len(batch) > 0 {
 			if s.broke = s.out.write(batch, false); s.broke != nil {
 				return s.broke
 			}
@@ -95,13 +106,13 @@ func (s *source) copy(ctx context.Context) error {
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
-			return idle.reason(ctx, s.node, fmt.Errorf("node %s was lost: %w", s.node, err))
-		case m.stream == systemError: // of the node or its engine
-			return fmt.Errorf("node %s: %s", s.node, m.text)
+			return s.interrupted(err)
+		case m.Stream == dockerlog.SystemError: // of the node or its engine
+			return fmt.Errorf("node %s: %s", s.node, m.Text)
 		}
 		batch = s.form.append(batch, m)
-		copy(stamp[:], m.stamp)
-		more := r.more()
+		copy(stamp[:], m.Stamp)
+		more := r.More()
 		if more && len(batch) < batchSize {
 			continue
 		}
@@ -115,10 +126,23 @@ func (s *source) copy(ctx context.Context) error {
 	}
 }
 
+// interrupted names the node in the error of a read.
+func (s *source) interrupted(err error) error {
+	if errors.Is(err, dockerlog.ErrIdle) {
+		return fmt.Errorf("node %s timed out: %w", s.node, err)
+	}
+	return fmt.Errorf("node %s was lost: %w", s.node, err)
+}
+
 // warn puts a line into the log that says what is missing from it.
 func (s *source) warn(why error) error {
-	now := time.Now().UTC().Format("2006-01-02T15:04:05.000000000Z")
-	text := fmt.Sprintf("warning: the log of %s on node %s was interrupted: %v\n", s.name, s.node, why)
-	s.broke = s.out.write(s.form.append(nil, message{stream: stderr, stamp: []byte(now), text: []byte(text)}), false)
+	message := fmt.Sprintf("the log of %s on node %s was interrupted: %v", s.name, s.node, why)
+	if s.records != nil {
+		s.broke = s.records.Gap(tasklog.Gap{Reason: tasklog.Unreadable, NodeID: s.task.NodeID, Message: message})
+		return s.broke
+	}
+	now := time.Now().UTC().Format(tasklog.TimeLayout)
+	text := "warning: " + message + "\n"
+	s.broke = s.out.write(s.form.append(nil, dockerlog.Message{Stream: dockerlog.Stderr, Stamp: []byte(now), Text: []byte(text)}), false)
 	return s.broke
 }

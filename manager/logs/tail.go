@@ -10,6 +10,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/internal/dockerlog"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -30,22 +31,22 @@ func (l *Logs) Tail(ctx context.Context, t *state.Task, lines int) ([]string, er
 	}
 	defer stream.Close()
 	var got []string
-	r := newReader(stream, !c.TTY, false)
+	r := dockerlog.NewReader(stream, !c.TTY, false)
 	for {
-		m, err := r.next()
+		m, err := r.Next()
 		switch {
 		case errors.Is(err, io.EOF):
 			return got, nil
 		case err != nil:
 			return got, fmt.Errorf("node %s was lost: %w", query.NodeName(v, t.NodeID), err)
-		case m.stream == systemError:
-			return got, errdefs.ErrUnavailable.WithMessage(fmt.Sprintf("node %s: %s", query.NodeName(v, t.NodeID), m.text))
+		case m.Stream == dockerlog.SystemError:
+			return got, errdefs.ErrUnavailable.WithMessage(fmt.Sprintf("node %s: %s", query.NodeName(v, t.NodeID), m.Text))
 		}
-		if len(m.stamp) == 0 && len(got) > 0 { // a piece of a long line
-			got[len(got)-1] += string(m.text[:min(len(m.text), max(0, maxTail-len(got[len(got)-1])))])
+		if len(m.Stamp) == 0 && len(got) > 0 { // a piece of a long line
+			got[len(got)-1] += string(m.Text[:min(len(m.Text), max(0, maxTail-len(got[len(got)-1])))])
 			continue
 		}
-		got = append(got, string(m.text[:min(len(m.text), maxTail)]))
+		got = append(got, string(m.Text[:min(len(m.Text), maxTail)]))
 		if len(got) > lines { // an engine that does not count
 			got = got[1:]
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/docker/docker/pkg/stdcopy"
 
+	"shoal/internal/dockerlog"
 	"shoal/raftstore/state/statetest"
 )
 
@@ -75,11 +76,11 @@ func TestALogThatDoesNotEndIsGivenUp(t *testing.T) {
 		})
 		began := time.Now()
 		go func() {
-			time.Sleep(idleTime / 2)
+			time.Sleep(dockerlog.IdleTime / 2)
 			_, _ = feed.Write(line(stdcopy.Stdout, 1, "-", "one"))
 		}()
 		out, _, err := demux(t, get(server(store, n), "/services/web/logs?stdout=1&stderr=1").Body)
-		if !slices.Equal(out, []string{"one", "two"}) || time.Since(began) != idleTime*3/2 {
+		if !slices.Equal(out, []string{"one", "two"}) || time.Since(began) != dockerlog.IdleTime*3/2 {
 			t.Errorf("after %s: %q", time.Since(began), out)
 		}
 		if text := errText(err); !strings.Contains(text, "node n1 timed out: no response for 10s") || !strings.Contains(text, "node n3 timed out") {

@@ -63,7 +63,10 @@ func (c *collector) sources(t *state.Task, fresh bool) (sources []*source) {
 			collector: c, task: t, container: container, siblings: all, node: query.NodeName(v, t.NodeID),
 			name: runspec.ContainerName(query.TaskName(v, t), container.Name), fresh: fresh || c.follow && i > initializing(t, all),
 		}
-		s.form = form{framed: c.out.framed, timestamps: c.timestamps, details: c.details, own: attributesOf(t)}
+		if c.records != nil {
+			s.sentUntil = c.records.readTo[t.NodeID]
+		}
+		s.form = form{framed: !c.tty, timestamps: c.timestamps, details: c.details, own: attributesOf(t)}
 		if container.Name != "" {
 			s.form.own = append(s.form.own, runspec.ContainerLabel+"="+url.QueryEscape(container.Name))
 		}

@@ -132,6 +132,9 @@ func (e *Executor) do(ctx context.Context, o order) (*engine.Container, error) {
 		e.awaitAccepted(ctx, o)
 		return e.slotted(ctx, o, stopTime+graceOf(o.task), e.stop)
 	case remove:
+		if e.cfg.SaveLog != nil { // without a slot, which a new task may need
+			e.cfg.SaveLog(ctx, o.id)
+		}
 		return e.slotted(ctx, o, makeTime, e.remove)
 	case look:
 		return e.slotted(ctx, o, lookTime, e.look)
@@ -201,6 +204,7 @@ func (e *Executor) build(ctx context.Context, o order) (engine.Spec, error) {
 		spec.HostConfig.NanoCPUs = min(spec.HostConfig.NanoCPUs, cpus)
 	}
 	o.assignResources(&spec)
+	o.labelLog(&spec)
 	if err := e.provideImage(ctx, o, spec); err != nil {
 		return spec, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/containerd/errdefs"
 
@@ -129,6 +130,7 @@ func (a *Agent) evict(ctx context.Context, name string) error {
 			return apierr.Unavailable("volume %s is used by the stopped container %s; remove it with docker rm", name, u.Name)
 		}
 	}
+	a.saveLogs(ctx, users)
 	for _, u := range users {
 		if err := a.TrashAnonymous(ctx, u.ID); err != nil {
 			return apierr.Unavailable("remove container %s from volume %s: %v", u.Name, name, err)
@@ -138,6 +140,19 @@ func (a *Agent) evict(ctx context.Context, name string) error {
 		}
 	}
 	return nil
+}
+
+// saveLogs has a short time for all containers, because the service may be stopped meanwhile.
+func (a *Agent) saveLogs(ctx context.Context, users []engine.VolumeUser) {
+	const limit = 10 * time.Second
+	if a.cfg.SaveLog == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for _, u := range users {
+		a.cfg.SaveLog(ctx, u.ID)
+	}
 }
 
 // running returns the running and paused containers of an engine volume, which may be "".

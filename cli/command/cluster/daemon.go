@@ -15,6 +15,7 @@ import (
 	"shoal/cli/command"
 	"shoal/internal/nodeport"
 	"shoal/internal/pki"
+	"shoal/internal/timeutil"
 )
 
 // Defaults of the daemon; the flags of init and join that start one share them.
@@ -45,6 +46,9 @@ type daemonFlags struct {
 	imageGCFree    int64
 	imageExpiry    time.Duration
 	reservedMemory opts.MemBytes
+
+	logRetention *time.Duration
+	logMaxSize   opts.MemBytes
 }
 
 // newDaemonFlags returns the daemon's default settings and the flags that change them.
@@ -75,6 +79,17 @@ func newDaemonFlags() (*daemonFlags, *command.Flags) {
 	f.Add(&command.Integer{P: &d.imageGCFree, Min: 0, Max: 100}, "percent", "image-gc-free",
 		"Remove unused images below this percentage of free disk space, or 0 for never").Def(strconv.Itoa(defaultImageGCFree))
 	f.Add(&command.Span{P: &d.imageExpiry}, "duration", "image-expiry", "Remove images that no revision has used for this long, or 0 for never").Def("72h")
+	f.Func(func(text string) error {
+		retention, err := timeutil.ParseDuration(text)
+		d.logRetention = &retention
+		return err
+	}, "duration", "log-retention", "Keep the logs of removed tasks for this long, or 0 to delete them").Def("7d; 0 on a node upgraded from 1.1")
+	f.Func(func(text string) error {
+		if err := d.logMaxSize.Set(text); err != nil || d.logMaxSize < 1<<20 {
+			return errors.New("must be a size of at least 1M, such as 500M; to keep no logs, set log-retention to 0")
+		}
+		return nil
+	}, "bytes", "log-max-size", "Disk space for the logs of removed tasks").Def("1G")
 	f.Add(&d.reservedMemory, "bytes", "reserve-memory", "Memory for the host, which tasks cannot reserve").Wants("a size such as 512M")
 	f.Toggle(&d.moved, "moved", "Confirm that the state directory was moved to this machine (needed once)")
 	return d, f

@@ -91,6 +91,7 @@ func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d *daem
 		ListenAddr: d.listen, AdvertiseAddr: d.advertise, GossipPort: int(d.gossipPort), Moved: d.moved,
 		MetricsAddr: d.metrics, UnlockKeyFile: d.unlockKeyFile, Version: s.Version, Log: log,
 		ReservedMemory: d.reservedMemory.Value(), ImageGCFree: d.imageGCFree, ImageExpiry: d.imageExpiry,
+		LogRetention: d.logRetention, LogMaxBytes: d.logMaxSize.Value(),
 		Dashboard: node.DashboardConfig{Addr: d.uiAddr, CertFile: d.uiCert, KeyFile: d.uiKey, Hosts: d.uiHosts, Composer: compose.Describer{}},
 		TuneStore: func(c *raftstore.Config) { // zero selects the default
 			c.Heartbeat, c.Election, c.Lease, c.MaxAppend = d.electionTimeout, d.electionTimeout, d.electionTimeout, d.diskTimeout

@@ -1,4 +1,4 @@
-package logs
+package dockerlog
 
 import (
 	"bytes"
@@ -13,14 +13,14 @@ func FuzzReader(f *testing.F) {
 	f.Add([]byte("\x01\x00\x00\x00\xff\xff\xff\xff"), true, false)
 	f.Add([]byte("2026-12-18T10:00:00.000000000Z text\r\nmore"), false, true)
 	f.Fuzz(func(t *testing.T, data []byte, framed, details bool) {
-		r := newReader(bytes.NewReader(data), framed, details)
+		r := NewReader(bytes.NewReader(data), framed, details)
 		for total := 0; ; {
-			r.more()
-			m, err := r.next()
+			r.More()
+			m, err := r.Next()
 			if err != nil {
 				return
 			}
-			if total += len(m.text) + len(m.stamp) + len(m.attrs); total > len(data) {
+			if total += len(m.Text) + len(m.Stamp) + len(m.Attrs); total > len(data) {
 				t.Fatalf("%d bytes of %d", total, len(data))
 			}
 		}

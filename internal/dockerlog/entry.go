@@ -1,0 +1,91 @@
+package dockerlog
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"iter"
+	"time"
+)
+
+// maxJoined bounds a line that is put together from the pieces of 16 KiB into which engines split it.
+const maxJoined = 256 << 10
+
+// Entry is a line without its newline. Its slices are valid until the next one is read.
+type Entry struct {
+	Time    time.Time
+	Stderr  bool
+	Attrs   []byte
+	Text    []byte
+	Partial bool // no newline follows
+}
+
+// ReportedError is the content of a frame of the stream SystemError.
+type ReportedError string
+
+func (e ReportedError) Error() string { return string(e) }
+
+// Entries yields the lines of the log, and last the error if it was not read to its end.
+func (r *Reader) Entries() iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) {
+		j := joiner{yield: func(e Entry) bool { return yield(e, nil) }}
+		var entry Entry
+		for {
+			m, err := r.Next()
+			if err == nil && m.Stream == SystemError {
+				err = ReportedError(bytes.TrimSpace(m.Text))
+			}
+			if err != nil {
+				isComplete := errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF)
+				if j.flush() && !isComplete {
+					yield(Entry{}, err)
+				}
+				return
+			}
+			if at, err := time.Parse(time.RFC3339Nano, string(m.Stamp)); err == nil { // else it continues the last message
+				entry.Time = at
+				entry.Attrs = append(entry.Attrs[:0], m.Attrs...)
+			}
+			entry.Stderr = m.Stream == Stderr
+			for text := range bytes.Lines(m.Text) {
+				entry.Text = bytes.TrimSuffix(text, []byte("\n"))
+				entry.Partial = len(entry.Text) == len(text)
+				if !j.add(entry) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// joiner holds partial entries until their line ends. Its methods return false once yield has.
+type joiner struct {
+	yield   func(Entry) bool
+	pending Entry // none unless Partial
+}
+
+func (j *joiner) add(e Entry) bool {
+	isSameOutput := e.Stderr == j.pending.Stderr && bytes.Equal(e.Attrs, j.pending.Attrs)
+	continuesLine := j.pending.Partial && isSameOutput && len(j.pending.Text)+len(e.Text) <= maxJoined
+	if continuesLine {
+		j.pending.Text = append(j.pending.Text, e.Text...)
+		j.pending.Partial = e.Partial
+		return e.Partial || j.yield(j.pending)
+	}
+	if !j.flush() {
+		return false
+	}
+	if !e.Partial {
+		return j.yield(e)
+	}
+	j.pending = e
+	j.pending.Attrs = bytes.Clone(e.Attrs)
+	j.pending.Text = bytes.Clone(e.Text)
+	return true
+}
+
+func (j *joiner) flush() bool {
+	held := j.pending
+	j.pending = Entry{}
+	return !held.Partial || j.yield(held)
+}

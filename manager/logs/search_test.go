@@ -1,0 +1,178 @@
+package logs
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+	"github.com/docker/docker/pkg/stdcopy"
+
+	"shoal/api/access"
+	"shoal/api/stackspec"
+	"shoal/api/tasklog"
+	"shoal/internal/logsearch"
+	"shoal/manager/rbac"
+	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
+)
+
+func secondOfLog(second int) time.Time { return time.Date(2026, 11, 26, 0, 0, second, 0, time.UTC) }
+
+// searchingNode responds to a search with a line for each of its seconds.
+type searchingNode struct {
+	seconds []int
+	gaps    []tasklog.Gap
+	isLost  bool // before its end
+}
+
+type searchingNodes map[string]searchingNode
+
+func (all searchingNodes) call(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	node, canSearch := all[r.URL.Host]
+	var request tasklog.Search
+	if err := json.NewDecoder(r.Body).Decode(&request); err != nil || !canSearch {
+		http.NotFound(w, r)
+		return w.Result(), err
+	}
+	out := logsearch.NewResponse(w)
+	var err error
+	for _, gap := range node.gaps {
+		err = errors.Join(err, out.Gap(gap))
+	}
+	source := &tasklog.Source{ID: "on-" + r.URL.Host}
+	for _, second := range node.seconds {
+		err = errors.Join(err, out.Line(tasklog.Line{Source: source, Time: secondOfLog(second), Text: fmt.Append(nil, second)}))
+	}
+	if !node.isLost {
+		err = errors.Join(err, out.End(tasklog.End{Until: secondOfLog(slices.Max(append(node.seconds, 0)))}))
+	}
+	out.Close()
+	return w.Result(), err
+}
+
+func read(t *testing.T, l *Logs, q tasklog.Query) (lines, gaps string) {
+	t.Helper()
+	w := httptest.NewRecorder()
+	l.Search(w, httptest.NewRequest(http.MethodGet, tasklog.Path+"?"+q.Values().Encode(), nil))
+	decoder := tasklog.NewDecoder(w.Body, func(g tasklog.Gap) { gaps += fmt.Sprintf("%s: %s\n", g.Reason, g.Describe(time.UTC)) })
+	for line := range decoder.Lines() {
+		lines += fmt.Sprintf("%s@%s ", line.Text, line.Source.NodeID)
+	}
+	if _, err := decoder.End(); err != nil {
+		t.Fatalf("status %d: %v", w.Code, err)
+	}
+	return lines, gaps
+}
+
+func TestSearchMergesNodesOfAllVersions(t *testing.T) {
+	store, engines := world(statetest.Task("t1", "web", 1, "n3", withContainer))
+	engines.set("c-t1", fixed(line(stdcopy.Stdout, 3, "", "3"), line(stdcopy.Stdout, 6, "", "other")))
+	evicted := func(second int) []tasklog.Gap {
+		return []tasklog.Gap{{Reason: tasklog.Evicted, Until: secondOfLog(second), Message: "has evicted"}}
+	}
+	searching := searchingNodes{"n1": {seconds: []int{2, 5}, gaps: evicted(1)}, "n2": {seconds: []int{1, 4}, gaps: evicted(0), isLost: true}}
+	l := New(Config{Store: store, Open: engines.open, Call: searching.call})
+	lines, gaps := read(t, l, tasklog.Query{Service: "web", Filter: tasklog.Filter{Grep: `\d`}})
+	wantGaps := "not-saved: node n3 keeps no logs of removed tasks until it is upgraded\n" +
+		"evicted: the log is complete only from 2026-11-26T00:00:01Z: node n1 has evicted\n" +
+		"unreadable: node n2 was lost: unexpected EOF\n"
+	if lines != "1@n2 2@n1 3@n3 4@n2 5@n1 " || gaps != wantGaps {
+		t.Errorf("got %s and\n%s", lines, gaps)
+	}
+	if lines, gaps = read(t, l, tasklog.Query{Service: "web"}); lines != "3@n3 other@n3 " || gaps != "" {
+		t.Errorf("of current tasks: got %s and\n%s", lines, gaps)
+	}
+}
+
+func TestSearchNamesANodeThatWentDownInItsRange(t *testing.T) {
+	store, engines := world()
+	down := statetest.Node("n3")
+	down.Status.State = swarm.NodeStateDown
+	down.DownSince = time.Now().Add(time.Hour)
+	store.Put(down)
+	l := New(Config{Store: store, Open: engines.open, Call: searchingNodes{"n1": {}, "n2": {}}.call})
+	for after, want := range map[time.Duration]string{-time.Minute: "unreadable: node n3 is down\n", time.Minute: ""} {
+		if _, gaps := read(t, l, tasklog.Query{Service: "web", Filter: tasklog.Filter{Since: down.DownSince.Add(after)}}); gaps != want {
+			t.Errorf("since %s after the node went down: got %q", after, gaps)
+		}
+	}
+}
+
+func TestFollowContinuesWhereTheSearchEnded(t *testing.T) {
+	for _, written := range []int{3, overlap + 10} { // between the search and the request to follow
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Until(secondOfLog(2)))
+			store, engines := world(statetest.Task("t1", "web", 1, "n1", withContainer))
+			all := [][]byte{line(stdcopy.Stdout, 1, "", "1"), line(stdcopy.Stdout, 2, "", "2")}
+			all = append(all, slices.Repeat([][]byte{line(stdcopy.Stdout, 3, "", "3")}, written)...)
+			all = append(all, line(stdcopy.Stdout, 4, "", "other"))
+			engines.set("c-t1", func(_ context.Context, q url.Values) (io.ReadCloser, error) {
+				lines := all
+				if q.Get("tail") != "all" {
+					lines = all[max(0, len(all)-overlap):]
+				}
+				return io.NopCloser(bytes.NewReader(bytes.Join(lines, nil))), nil
+			})
+			l := New(Config{Store: store, Open: engines.open, Call: searchingNodes{"n1": {seconds: []int{1, 2}}, "n2": {}, "n3": {}}.call})
+			lines, gaps := read(t, l, tasklog.Query{Service: "web", Follow: true, Filter: tasklog.Filter{Grep: `\d`, Until: secondOfLog(5)}})
+			if lines != "1@n1 2@n1 "+strings.Repeat("3@n1 ", written) || gaps != "" {
+				t.Errorf("got %.100s (%d lines) and %s", lines, strings.Count(lines, "@"), gaps)
+			}
+		})
+	}
+}
+
+func TestWhoReadsSavedLogs(t *testing.T) {
+	service, revision := statetest.Service("web", 1)
+	service.Spec.Labels = map[string]string{stackspec.Label: "shop"}
+	v := statetest.New(service, revision, &state.Stack{Name: "shop", Revision: 1}).View()
+	current := tasklog.Owner{Stack: "shop", StackCreatedAt: v.Stack("shop").CreatedAt}
+	run := current
+	run.RunOf, run.RunOfID = "web", "web"
+	saved := []tasklog.Source{
+		{ID: "task", ServiceID: "web", Service: "web"},
+		{ID: "run", ServiceID: "r1", Service: "web-run-r1", Owner: run},
+		{ID: "pruned", ServiceID: "old", Service: "old", Owner: current},
+		{ID: "former-stack", ServiceID: "w0", Service: "web", Owner: tasklog.Owner{Stack: "shop", StackCreatedAt: secondOfLog(0)}},
+		{ID: "removed-stack", ServiceID: "b1", Service: "blog", Owner: tasklog.Owner{Stack: "blog", StackCreatedAt: secondOfLog(0)}},
+	}
+	queries := []tasklog.Query{{Service: "web"}, {Service: "old"}, {Stack: "shop"}, {Stack: "blog"}, {Service: "blog"}}
+	for name, c := range map[string]struct {
+		rights *access.Rights
+		want   string
+	}{
+		"admin":          {nil, "[task run former-stack] [pruned] [task run pruned former-stack] [removed-stack] [removed-stack] "},
+		"deployer":       {&access.Rights{Role: access.Deployer, Stacks: []string{"shop"}}, "[task run] [pruned] [task run pruned] [] [] "},
+		"viewer of all":  {&access.Rights{Role: access.Viewer}, "[task] [pruned] [task pruned] [] [] "},
+		"of other stack": {&access.Rights{Role: access.Deployer, Stacks: []string{"blog"}}, "[] [] [] [] [] "},
+	} {
+		got := ""
+		for _, q := range queries {
+			q.Grep = "."
+			found, _ := resolver{v: rbac.View(v, c.rights), rights: c.rights}.resolve(q) // a refusal selects nothing
+			var ids []string
+			for _, source := range saved {
+				if (tasklog.Search{Selectors: found.removed}).Selects(&source) {
+					ids = append(ids, source.ID)
+				}
+			}
+			got += fmt.Sprint(ids) + " "
+		}
+		if got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}

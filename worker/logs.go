@@ -1,0 +1,103 @@
+package worker
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/tasklog"
+	"shoal/internal/apierr"
+	"shoal/worker/engine"
+	"shoal/worker/executor"
+	"shoal/worker/internal/logstore"
+	"shoal/worker/usage"
+)
+
+// maxLogRequest holds the selectors of tens of thousands of tasks.
+const maxLogRequest = 4 << 20
+
+// openLogStore sets w.logs if the engine is a real one. It must run before the vault is first written.
+func (w *Worker) openLogStore() {
+	docker, ok := w.engine.(*engine.Engine)
+	if !ok {
+		return
+	}
+	_, err := os.Stat(w.vault.path())
+	w.logs = logstore.New(logstore.Config{
+		Dir: filepath.Join(w.cfg.Dir, "logs"), Engine: logEngine{Engine: docker, clusterID: w.cfg.ClusterID}, Log: w.log,
+		Retention: w.cfg.LogRetention, MaxBytes: w.cfg.LogMaxBytes, IsNewNode: errors.Is(err, fs.ErrNotExist),
+		Space: func() (free, total int64) {
+			for _, disk := range usage.Disks(w.cfg.Dir) {
+				return disk.Free, disk.Total
+			}
+			return 0, 0
+		},
+	})
+}
+
+func (w *Worker) saveLog(ctx context.Context, containerID string) {
+	if w.logs != nil {
+		w.logs.Save(ctx, containerID)
+	}
+}
+
+// SearchLogs serves a tasklog.Search. Without a real engine it responds as a version that cannot search.
+func (w *Worker) SearchLogs(rw http.ResponseWriter, r *http.Request) error {
+	if w.logs == nil {
+		return errdefs.ErrNotFound
+	}
+	var search tasklog.Search
+	if err := json.NewDecoder(io.LimitReader(r.Body, maxLogRequest)).Decode(&search); err != nil {
+		return apierr.Invalid("invalid search: %v", err)
+	}
+	return w.logs.Search(r.Context(), rw, search)
+}
+
+// DeleteLogs serves a tasklog.Deletion.
+func (w *Worker) DeleteLogs(_ http.ResponseWriter, r *http.Request) error {
+	var deletion tasklog.Deletion
+	if err := json.NewDecoder(io.LimitReader(r.Body, maxLogRequest)).Decode(&deletion); err != nil || deletion.Stack == "" {
+		return apierr.Invalid("invalid deletion: it must name a stack")
+	}
+	if w.logs == nil {
+		return nil
+	}
+	return w.logs.Delete(r.Context(), deletion.Stack)
+}
+
+// logEngine implements logstore.Engine.
+type logEngine struct {
+	*engine.Engine
+	clusterID string
+}
+
+func (e logEngine) Sources(ctx context.Context) (sources []tasklog.Source, _ error) {
+	all, err := e.List(ctx, executor.ClusterLabel, e.clusterID)
+	for _, c := range all {
+		if source, _, ok := executor.LogSource(c); ok {
+			sources = append(sources, source)
+		}
+	}
+	return sources, err
+}
+
+func (e logEngine) Container(ctx context.Context, id string) (logstore.Container, error) {
+	info, err := e.LogInfo(ctx, id)
+	if err != nil {
+		return logstore.Container{}, err
+	}
+	source, isExempt, ok := executor.LogSource(info.Summary)
+	if !ok || info.State == engine.Created {
+		return logstore.Container{}, errdefs.ErrNotFound
+	}
+	return logstore.Container{
+		Source: source, IsExempt: isExempt, TTY: info.TTY, CreatedAt: info.CreatedAt, FinishedAt: info.FinishedAt, IsRotated: info.IsRotated,
+	}, nil
+}
