@@ -82,7 +82,7 @@ func TestLogsSinceDays(t *testing.T) {
 	f := streamServer(t)
 	sent := make(chan string, 1)
 	f.streams = func(_ http.ResponseWriter, r *http.Request, path string) bool {
-		isLogs := strings.HasSuffix(path, "/logs")
+		isLogs := isDockerLogs(path)
 		if isLogs {
 			sent <- r.URL.Query().Get("since")
 		}
@@ -91,8 +91,8 @@ func TestLogsSinceDays(t *testing.T) {
 	if _, stderr, code := f.run(t, "logs", "--since", "1d12h", "web"); code != 0 {
 		t.Fatal(stderr)
 	}
-	seconds, _ := strconv.ParseInt(<-sent, 10, 64)
-	if ago := time.Since(time.Unix(seconds, 0)).Round(time.Hour); ago != 36*time.Hour {
+	seconds, _ := strconv.ParseFloat(<-sent, 64)
+	if ago := time.Since(time.Unix(int64(seconds), 0)).Round(time.Hour); ago != 36*time.Hour {
 		t.Errorf("logs start %s ago", ago)
 	}
 }

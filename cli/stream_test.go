@@ -22,6 +22,8 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"shoal/cli/command"
+
+	"shoal/api/tasklog"
 )
 
 const logTask = "task1xxxxxxxxxxxxxxxxxxxxx"
@@ -36,7 +38,7 @@ func streamServer(t *testing.T) *fakeServer {
 			write(w, swarm.Task{ID: logTask, ServiceID: "service1xxxxxxxxxxxxxxxxx", Slot: 1})
 			return true
 		}
-		if strings.HasSuffix(path, "/logs") {
+		if isDockerLogs(path) {
 			serveLogs(w, r, path)
 			return true
 		}
@@ -44,6 +46,9 @@ func streamServer(t *testing.T) *fakeServer {
 	}
 	return f
 }
+
+// isDockerLogs leaves out /shoal/v1/logs, as a daemon of version 1.1 does.
+func isDockerLogs(path string) bool { return strings.HasSuffix(path, "/logs") && path != tasklog.Path }
 
 func serveLogs(w http.ResponseWriter, r *http.Request, path string) {
 	stamp, details := "", ""

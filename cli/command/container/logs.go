@@ -1,10 +1,11 @@
 package container
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
+	"math"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -12,7 +13,10 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"shoal/api/client"
+	"shoal/api/runspec"
+	"shoal/api/tasklog"
 	"shoal/cli/command"
+	"shoal/internal/apierr"
 )
 
 // LogsFlags are those of docker service logs and docker logs.
@@ -20,7 +24,8 @@ type LogsFlags struct {
 	container.LogsOptions
 	Raw, noTrunc, noIDs, noResolve bool
 
-	container string
+	container, grep string
+	revision        int64
 }
 
 // Flags returns the flags that set these options.
@@ -29,11 +34,12 @@ func (l *LogsFlags) Flags() *command.Flags {
 	l.Tail = "all"
 	f.Toggle(&l.Details, "details", "Show extra log attributes")
 	f.Toggle(&l.Follow, "follow,f", "Follow log output, including new tasks")
+	f.Text(&l.grep, "grep", "Show only lines that match a regular expression, also of removed tasks")
 	f.Toggle(&l.noResolve, "no-resolve", "Show IDs of nodes and tasks instead of names")
 	f.Toggle(&l.noIDs, "no-task-ids", "Do not include task IDs in output")
 	f.Toggle(&l.noTrunc, "no-trunc", "Do not truncate IDs")
 	f.Toggle(&l.Raw, "raw", "Do not prefix lines with task names")
-	f.Time(&l.Since, "since", "Show logs since a timestamp (RFC 3339) or relative time (such as 10m or 1d)")
+	f.Time(&l.Since, "since", "Show logs since a timestamp (RFC 3339) or relative time (such as 10m or 1d), also of removed tasks")
 	f.Text(&l.Tail, "tail,n", "Number of lines to show from the end of each task's log").Def("all")
 	f.Toggle(&l.Timestamps, "timestamps,t", "Show timestamps")
 	f.Time(&l.Until, "until", "Show logs before a timestamp or relative time")
@@ -43,6 +49,7 @@ func (l *LogsFlags) Flags() *command.Flags {
 func (l *LogsFlags) flagsWithContainer() *command.Flags {
 	f := l.Flags()
 	f.Text(&l.container, "container,c", "Show only this init container or sidecar, or 'main'")
+	f.Add(&command.Integer{P: &l.revision, Min: 1, Max: math.MaxInt64}, "int", "revision", "Show only the tasks of this revision of the service, also removed ones")
 	return f
 }
 
@@ -70,60 +77,49 @@ func LogsCommand(s *command.Shell) *command.Command {
 	}
 }
 
-// logs shows what ref says: a service first, then a task, then a container.
+// logs shows what ref says: a service first, then a task, then a container, and last a service that was removed.
 func logs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, ref string, containers bool) error {
 	l.ShowStdout, l.ShowStderr = true, true
+	q, err := l.Query()
+	if err != nil {
+		return err
+	}
 	service, _, err := api.ServiceInspectWithRaw(ctx, ref, swarm.ServiceInspectOptions{})
 	if err == nil {
-		return swarmLogs(ctx, s, api, l, HasTTY(service.Spec.TaskTemplate), func(o container.LogsOptions) (io.ReadCloser, error) {
-			return api.ServiceContainerLogs(ctx, service.ID, l.container, o)
-		})
+		q.Service = service.ID
+		return l.Print(ctx, s, api, q)
 	}
 	if !errdefs.IsNotFound(err) {
 		return err
 	}
 	task, _, err := api.TaskInspectWithRaw(ctx, ref)
 	if err == nil {
-		return swarmLogs(ctx, s, api, l, HasTTY(task.Spec), func(o container.LogsOptions) (io.ReadCloser, error) {
-			return api.TaskContainerLogs(ctx, task.ID, l.container, o)
-		})
+		q.Task = task.ID
+		return l.Print(ctx, s, api, q)
 	}
 	if !errdefs.IsNotFound(err) {
 		return err
 	}
+	notFound := fmt.Errorf("no such task or service: %s", ref)
 	if containers {
-		return containerLogs(ctx, s, api, l, ref)
+		if notFound = containerLogs(ctx, s, api, l, ref, q); !errdefs.IsNotFound(notFound) {
+			return notFound
+		}
 	}
-	return fmt.Errorf("no such task or service: %s", ref)
+	if !q.Searches() {
+		return notFound
+	}
+	q.Service = ref
+	if err := l.Print(ctx, s, api, q); !errdefs.IsNotFound(err) {
+		return err
+	}
+	return notFound
 }
 
 // HasTTY reports whether the container has a terminal, so that its log is not multiplexed.
 func HasTTY(t swarm.TaskSpec) bool { return t.ContainerSpec != nil && t.ContainerSpec.TTY }
 
-func swarmLogs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, tty bool, open func(container.LogsOptions) (io.ReadCloser, error)) error {
-	if tty && !l.Raw {
-		return errors.New("logs of services with a TTY require --raw")
-	}
-	o := l.LogsOptions
-	o.Details = !l.Raw || l.Details // they say whose line it is
-	stream, err := open(o)
-	if err != nil {
-		return err
-	}
-	defer stream.Close()
-	switch {
-	case tty:
-		_, err = io.Copy(s.Out, stream)
-	case l.Raw:
-		_, err = stdcopy.StdCopy(s.Out, s.Err, stream)
-	default:
-		names := &TaskNames{Ctx: ctx, API: api, Flags: l}
-		_, err = stdcopy.StdCopy(&NamedLines{s.Out, names, l}, &NamedLines{s.Err, names, l}, stream)
-	}
-	return err
-}
-
-func containerLogs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, ref string) error {
+func containerLogs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, ref string, q tasklog.Query) error {
 	ref, err := containerOfTask(ctx, api, ref, l.container)
 	if err != nil {
 		return err
@@ -131,6 +127,14 @@ func containerLogs(ctx context.Context, s *command.Shell, api *client.Client, l 
 	c, err := api.ContainerInspect(ctx, ref)
 	if err != nil {
 		return err
+	}
+	if q.Grep != "" || q.Revision != 0 {
+		if q.Task = taskOf(c); q.Task == "" {
+			return apierr.Invalid("--grep and --revision need a service or a task, and %s is another container; pipe its log to grep", ref)
+		}
+		q.Container = cmp.Or(c.Config.Labels[runspec.ContainerLabel], "main")
+		l.Raw = true
+		return l.Print(ctx, s, api, q)
 	}
 	stream, err := api.ContainerLogs(ctx, ref, l.LogsOptions)
 	if err != nil {
@@ -143,4 +147,12 @@ func containerLogs(ctx context.Context, s *command.Shell, api *client.Client, l 
 		_, err = stdcopy.StdCopy(s.Out, s.Err, stream)
 	}
 	return err
+}
+
+// taskOf returns the ID of a container's task, or "".
+func taskOf(c container.InspectResponse) string {
+	if c.Config == nil {
+		return ""
+	}
+	return c.Config.Labels[attributePrefix+"task.id"]
 }

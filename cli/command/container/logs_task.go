@@ -2,9 +2,6 @@ package container
 
 import (
 	"context"
-	"io"
-
-	"github.com/docker/docker/api/types/container"
 
 	"shoal/api/client"
 	"shoal/cli/command"
@@ -16,8 +13,11 @@ func TaskLogs(ctx context.Context, s *command.Shell, api *client.Client, l LogsF
 	if err != nil {
 		return err
 	}
-	l.ShowStdout, l.ShowStderr, l.Raw = true, true, l.Raw || HasTTY(task.Spec)
-	return swarmLogs(ctx, s, api, &l, HasTTY(task.Spec), func(o container.LogsOptions) (io.ReadCloser, error) {
-		return api.TaskLogs(ctx, taskID, o)
-	})
+	q, err := l.Query()
+	if err != nil {
+		return err
+	}
+	q.Task = task.ID
+	l.Raw = l.Raw || HasTTY(task.Spec)
+	return l.Print(ctx, s, api, q)
 }

@@ -27,8 +27,17 @@ func logs(s *command.Shell) *command.Command {
 	f.Find("follow").Usage = "Follow log output until the run has finished"
 	return &command.Command{
 		Name: "logs", Operands: "[OPTIONS] JOB [RUN]", Short: "Show the logs of a run, by default the latest that started",
+		Long:  "With --since or --grep and without RUN, it shows all runs, also those that have left the history.",
 		Flags: f, Min: 1, Max: 2, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+			q, err := l.Query()
+			if err != nil {
+				return err
+			}
+			if q.Searches() && len(args) == 1 && !l.Follow {
+				q.Service = args[0]
+				return l.Print(ctx, s, api, q)
+			}
 			r, err := findRun(ctx, api, args)
 			if err != nil {
 				return err

@@ -5,9 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -20,13 +18,13 @@ import (
 
 // NamedLines puts before each line whose it is: what is written to it is one
 // line, with its attributes.
+//
+// Deprecated: use [LogsFlags.Print].
 type NamedLines struct {
 	Out   io.Writer
 	Names *TaskNames
 	Flags *LogsFlags
 }
-
-const attributePrefix = "com.docker.swarm."
 
 // Write implements io.Writer.
 func (n *NamedLines) Write(p []byte) (int, error) {
@@ -52,21 +50,9 @@ func (n *NamedLines) Write(p []byte) (int, error) {
 	return len(p), err
 }
 
-// shownDetails are those that say something beside whose line it is.
-func shownDetails(details url.Values) string {
-	var shown []string
-	for _, k := range slices.Sorted(maps.Keys(details)) {
-		if k != "" && k != runspec.ContainerLabel && !strings.HasPrefix(k, attributePrefix) {
-			shown = append(shown, k+"="+details.Get(k))
-		}
-	}
-	if len(shown) == 0 {
-		return ""
-	}
-	return strings.Join(shown, ",") + " "
-}
-
 // TaskNames turns ids into "web.1.abc@node".
+//
+// Deprecated: use [LogsFlags.Print].
 type TaskNames struct {
 	Ctx   context.Context //nolint:containedctx // of the one command that writes lines
 	API   *client.Client

@@ -1,0 +1,63 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/tasklog"
+)
+
+// ReadLogs calls onLine for the selected lines, in the order of time until it begins to follow, and onGap for
+// what is missing. It ends early with the error of onLine. With an older daemon it reads the logs of current tasks,
+// in the order of time for each task.
+func (c *Client) ReadLogs(ctx context.Context, q tasklog.Query, onLine func(tasklog.Line) error, onGap func(tasklog.Gap)) error {
+	if err := q.Check(); err != nil {
+		return err
+	}
+	resp, err := c.do(ctx, http.MethodGet, tasklog.Path+"?"+q.Values().Encode(), nil, nil)
+	if mayLackRoute(err) {
+		return c.readDockerLogs(ctx, q, onLine, onGap)
+	}
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	decoder := tasklog.NewDecoder(resp.Body, onGap)
+	for line := range decoder.Lines() {
+		if err := onLine(line); err != nil {
+			return err
+		}
+	}
+	end, err := decoder.End()
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err != nil:
+		return fmt.Errorf("the connection was lost before the end of the log: %w", err)
+	case !end.Found && q.Stack != "":
+		return errEmptyStack(q.Stack)
+	case !end.Found:
+		return errdefs.ErrNotFound.WithMessage("no such service, and no saved log of one: " + q.Service)
+	}
+	return nil
+}
+
+// mayLackRoute reports whether an older daemon could have caused an error. It takes an unknown path for one of the
+// engine, which a limited token may not call.
+func mayLackRoute(err error) bool { return errdefs.IsNotFound(err) || errdefs.IsPermissionDenied(err) }
+
+func errEmptyStack(name string) error {
+	return errdefs.ErrNotFound.WithMessage("nothing found in stack: " + name)
+}
+
+// DeleteLogs deletes the saved logs of a stack that is gone or being removed. An older daemon has none.
+func (c *Client) DeleteLogs(ctx context.Context, stack string) (deleted tasklog.Deleted, _ error) {
+	err := c.call(ctx, http.MethodDelete, tasklog.Path+params{"stack": stack}.encode(), nil, nil, &deleted)
+	if errdefs.IsNotFound(err) {
+		return deleted, nil
+	}
+	return deleted, err
+}
