@@ -7,6 +7,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -36,7 +37,7 @@ const usage = `usage: web [COMMAND]
   eat MEBIBYTES      take memory, then wait
   echo WORD...       print the words
   talk BYTES [LINES] print lines of that length until stopped, as fast as it goes;
-                     or so many, then wait
+                     or so many, then wait. $TALK_RANDOM: fill them with random text
   cat FILE...        print the files
   check URL          succeed when URL answers 2xx, for health checks
   get URL [COUNT]    print what URL answers, each time over a new connection;
@@ -177,8 +178,12 @@ func talk(ctx context.Context, w io.Writer, args []string) error {
 	if length < 12 {
 		return fmt.Errorf("%q: want BYTES, from 12, and perhaps LINES", args)
 	}
+	isRandom := os.Getenv("TALK_RANDOM") != ""
 	line := []byte(strings.Repeat("x", length-1) + "\n")
 	for i := 0; i < most && ctx.Err() == nil; i++ {
+		for at := 0; isRandom && at < length-1; {
+			at += copy(line[at:length-1], rand.Text())
+		}
 		copy(line, fmt.Sprintf("%010d ", i))
 		if _, err := w.Write(line); err != nil {
 			return err

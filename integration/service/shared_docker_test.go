@@ -38,5 +38,6 @@ func TestWorkloads(t *testing.T) {
 	t.Parallel()
 	s := harness.FormSite(t, 3, 3)
 	s.Alone(t, "Stateful", statefulService)
+	s.Alone(t, "SavedLogs", savedLogs)
 	s.Alone(t, "ScheduledJobs", scheduledJobs) // last: it kills the leader
 }
