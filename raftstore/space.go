@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"time"
 
+	"shoal/internal/limit"
 	"shoal/raftstore/state"
 )
 
@@ -98,8 +99,7 @@ func (s *Store) freeSpace() (free, total uint64, err error) {
 	return st.Bavail * size, st.Blocks * size, nil
 }
 
-// minFree is the free space below which new objects are refused. A tenth of a
-// large disk is more than the log will ever need.
+// minFree is the free space below which new objects are refused.
 func (s *Store) minFree(total uint64) uint64 {
 	switch {
 	case s.cfg.MinFree > 0:
@@ -107,7 +107,7 @@ func (s *Store) minFree(total uint64) uint64 {
 	case s.cfg.Memory != nil && s.cfg.FreeSpace == nil:
 		return 0
 	default:
-		return min(max(total/10, 256<<20), 2<<30)
+		return limit.ManagerFreeSpace(total)
 	}
 }
 

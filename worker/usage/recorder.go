@@ -8,6 +8,7 @@ import (
 
 	"shoal/api/usage"
 	"shoal/internal/backoff"
+	"shoal/internal/limit"
 	"shoal/worker/usage/internal/archive"
 )
 
@@ -29,7 +30,7 @@ func newRecorder(cfg Config) *recorder {
 
 // hasRoom leaves the space below which a manager refuses new objects.
 func hasRoom(disks []usage.Disk) bool {
-	return len(disks) == 0 || disks[0].Free >= min(max(disks[0].Total/10, 256<<20), 2<<30)
+	return len(disks) == 0 || disks[0].Free >= limit.ManagerFreeSpace(disks[0].Total)
 }
 
 // record runs until ctx ends. It goes by the wall clock, and leaves a gap where that jumps ahead.

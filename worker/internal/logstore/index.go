@@ -10,6 +10,7 @@ import (
 
 	"shoal/api/tasklog"
 	"shoal/internal/durable"
+	"shoal/internal/limit"
 )
 
 const (
@@ -117,7 +118,7 @@ func (s *Store) missingSpace() int64 {
 	if total == 0 {
 		return 0
 	}
-	neededByManager := min(max(total/10, 256<<20), 2<<30)
+	neededByManager := limit.ManagerFreeSpace(total)
 	return max(neededByManager+neededByManager/4-free, 0)
 }
 
