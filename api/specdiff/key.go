@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"shoal/internal/bytesize"
 )
 
 const (
@@ -146,24 +148,11 @@ func composeValue(key, value string) string {
 	case strings.HasSuffix(key, ".cpus"):
 		return strconv.FormatFloat(float64(number)/1e9, 'f', -1, 64)
 	case sizeKey.MatchString(key):
-		return composeSize(number)
+		return bytesize.Exact(number)
 	case durationKey.MatchString(key):
 		return time.Duration(number).String()
 	case strings.HasSuffix(key, ".mode"): // of a file
 		return "0" + strconv.FormatInt(number, 8)
 	}
 	return value
-}
-
-// composeSize uses the largest unit that is exact.
-func composeSize(bytes int64) string {
-	unit := ""
-	for _, larger := range []string{"K", "M", "G"} {
-		if bytes%1024 != 0 {
-			break
-		}
-		bytes /= 1024
-		unit = larger
-	}
-	return strconv.FormatInt(bytes, 10) + unit
 }

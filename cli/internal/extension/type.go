@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/cli/option"
+	"shoal/internal/bytesize"
 )
 
 // scalar is a single value that is not set while it is zero. format may be nil.
@@ -47,16 +48,7 @@ func duration(p *time.Duration) Type {
 	return scalar("duration", p, option.LongDuration, time.Duration.String)
 }
 
-func size(p *int64) Type { return scalar("size", p, option.VolumeSize, sizeOf) }
-
-// sizeOf uses the largest unit that is exact.
-func sizeOf(bytes int64) string {
-	unit := 0
-	for ; bytes%1024 == 0 && unit < 4; unit++ {
-		bytes /= 1024
-	}
-	return fmt.Sprintf("%d%c", bytes, "BKMGT"[unit])
-}
+func size(p *int64) Type { return scalar("size", p, option.VolumeSize, bytesize.Exact) }
 
 func integer[T int | uint16 | uint32](p *T, low, high int, problem string) Type {
 	return scalar("integer", p, func(text string) (T, error) {

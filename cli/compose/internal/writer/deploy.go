@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
+	"shoal/internal/bytesize"
 )
 
 func (w *writer) deploy(s stackspec.Service) (t tree) {
@@ -117,10 +118,7 @@ func amounts(nano, memory int64) (t tree) {
 		t.put("cpus", text)
 	}
 	if memory != 0 {
-		t.put("memory", bytesOf(memory))
+		t.put("memory", bytesize.Exact(memory))
 	}
 	return t
 }
-
-// bytesOf is an exact size.
-func bytesOf(n int64) string { return strconv.FormatInt(n, 10) + "b" }

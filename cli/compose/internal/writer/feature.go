@@ -10,6 +10,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/cli/internal/extension"
+	"shoal/internal/bytesize"
 )
 
 // features writes the extensions of the main container.
@@ -76,7 +77,7 @@ func (w *writer) taskVolume(c *swarm.ContainerSpec, v runspec.Volume) (t tree) {
 		t.put("scratch", v.Name)
 		t.add("memory", v.Scratch.Memory)
 		if v.Scratch.Size > 0 {
-			t.put("size", bytesOf(v.Scratch.Size))
+			t.put("size", bytesize.Exact(v.Scratch.Size))
 		}
 	case v.Directory != nil:
 		files := tree{}

@@ -12,6 +12,7 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/internal/bytesize"
 )
 
 // key is what the file calls something of the cluster; name is to be written
@@ -210,7 +211,7 @@ func (w *writer) mounts(all []mount.Mount, run *runspec.Spec) (out []any) {
 		if o := m.TmpfsOptions; o != nil {
 			options := tree{}
 			if o.SizeBytes != 0 {
-				options.put("size", bytesOf(o.SizeBytes))
+				options.put("size", bytesize.Exact(o.SizeBytes))
 			}
 			options.add("mode", uint32(o.Mode))
 			t.put("tmpfs", options)

@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"shoal/api/runspec"
+	"shoal/internal/bytesize"
 )
 
 // run writes what Docker's service spec has no field for.
@@ -48,7 +49,7 @@ func (w *writer) run(t *tree, r *runspec.Spec) {
 		case size.value == -1:
 			t.put(size.key, -1)
 		case size.value != 0:
-			t.put(size.key, bytesOf(size.value))
+			t.put(size.key, bytesize.Exact(size.value))
 		}
 	}
 	if r.MemorySwappiness != nil {
