@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// KeepLabel exempts a service or its containers from saving if it has another value than true.
+// KeepLabel is a container label that keeps the logs of a task from being saved if it has another value than true.
 const KeepLabel = "shoal.logs.keep"
 
 // Source is the container that has written a line.

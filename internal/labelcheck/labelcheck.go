@@ -31,7 +31,7 @@ const (
 func homes() map[string]Place {
 	return map[string]Place{
 		"route": Service, "autoscale": Service, "schedule": Service, "canary": Service, "blue-green": Service,
-		"docker-socket": Container, "volume.on-node-loss": Volume, "volume.shareable": Volume, "volume.backup": Volume,
+		"docker-socket": Container, "logs.keep": Container, "volume.on-node-loss": Volume, "volume.shareable": Volume, "volume.backup": Volume,
 		"backup": Claim, "snapshots": Claim, "standby": Claim, "failover": Claim, "quiesce": Claim,
 	}
 }

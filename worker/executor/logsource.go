@@ -22,8 +22,8 @@ type logRecord struct {
 
 func (o order) labelLog(s *engine.Spec) {
 	spec := o.owner.Spec
-	isConsole := s.Config.Tty && s.Config.OpenStdin && spec.LogOwner.RunOfID != "" // it echoes what is typed
-	isExempt := declinesSaving(spec.ServiceLabels) || declinesSaving(spec.Task.ContainerSpec.Labels)
+	isConsole := s.Config.Tty && s.Config.OpenStdin && spec.LogOwner.RunOfID != ""                                       // it echoes what is typed
+	isExempt := declinesSaving(spec.Task.ContainerSpec.Labels)                                                           // also for its sidecars
 	record, _ := json.Marshal(logRecord{Revision: spec.Revision, IsExempt: isExempt || isConsole, Owner: spec.LogOwner}) // it has come as JSON
 	s.Config.Labels[logLabel] = string(record)
 }

@@ -17,6 +17,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
 	"shoal/api/stackspec"
+	"shoal/api/tasklog"
 	"shoal/internal/tasktemplate"
 	"shoal/manager/query"
 	"shoal/manager/validate"
@@ -66,10 +67,10 @@ func deriveSpec(v *state.View, parent *state.Service, replica *state.Task, servi
 	return spec, err
 }
 
-// accessLabels returns the labels that limit who may use a task, and what it may do.
+// accessLabels returns the labels that limit who may use a task, what it may do, and what is kept of it.
 func accessLabels(labels map[string]string) map[string]string {
 	kept := map[string]string{}
-	for _, key := range []string{stackspec.Label, assignment.SocketLabel} {
+	for _, key := range []string{stackspec.Label, assignment.SocketLabel, tasklog.KeepLabel} {
 		if value, ok := labels[key]; ok {
 			kept[key] = value
 		}
