@@ -53,11 +53,13 @@ func errEmptyStack(name string) error {
 	return errdefs.ErrNotFound.WithMessage("nothing found in stack: " + name)
 }
 
-// DeleteLogs deletes the saved logs of a stack that is gone or being removed. An older daemon has none.
-func (c *Client) DeleteLogs(ctx context.Context, stack string) (deleted tasklog.Deleted, _ error) {
+// DeleteLogs deletes the saved logs of a stack that is gone or being removed, and returns warnings about those that
+// may be left. They expire anyway.
+func (c *Client) DeleteLogs(ctx context.Context, stack string) (warnings []string) {
+	var deleted tasklog.Deleted
 	err := c.call(ctx, http.MethodDelete, tasklog.Path+params{"stack": stack}.encode(), nil, nil, &deleted)
-	if errdefs.IsNotFound(err) {
-		return deleted, nil
+	if err != nil && !mayLackRoute(err) { // an older daemon has none
+		return []string{fmt.Sprintf("the saved logs of stack %s were not deleted: %v", stack, err)}
 	}
-	return deleted, err
+	return deleted.Warnings
 }

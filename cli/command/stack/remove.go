@@ -23,7 +23,7 @@ func stackRemove(s *command.Shell) *command.Command {
 	)
 	f.Toggle(&w.Detach, "detach,d", "Exit immediately instead of waiting for the removal to finish")
 	f.Toggle(&o.dryRun, "dry-run", "List what would be removed without changing anything")
-	f.Toggle(&o.volumes, "volumes,v", "Also move the stack's volumes to the trash, except external ones")
+	f.Toggle(&o.volumes, "volumes,v", "Also move the stack's volumes to the trash, except external ones, and delete its saved logs")
 	f.Toggle(&w.Quiet, "quiet,q", "Suppress progress output")
 	f.Add(&command.Span{P: &w.Timeout}, "duration", "wait-timeout", "Stop waiting after this duration (exit code 124); the removal continues").Def("0 = no timeout")
 	return &command.Command{
@@ -104,6 +104,10 @@ func startRemoval(ctx context.Context, s *command.Shell, api *client.Client, nam
 	if err == nil && !o.dryRun {
 		verb = "Removing"
 		err = remove(ctx, name)
+	}
+	isRemoved := err == nil || errdefs.IsNotFound(err)
+	if o.volumes && isRemoved && !o.dryRun {
+		s.Warn(api.DeleteLogs(ctx, name))
 	}
 	if errdefs.IsNotFound(err) {
 		fmt.Fprintln(s.Err, "Nothing found in stack:", name)
