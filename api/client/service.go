@@ -104,6 +104,14 @@ func (c *Client) UpdateService(ctx context.Context, ref string, version swarm.Ve
 	return updated, err
 }
 
+// CheckServiceUpdate returns the warnings or the error that UpdateService would, and changes nothing.
+// A daemon of version 1.1 or earlier responds with ErrNotFound.
+func (c *Client) CheckServiceUpdate(ctx context.Context, ref string, version swarm.Version, spec api.ServiceSpec) (swarm.ServiceUpdateResponse, error) {
+	var checked swarm.ServiceUpdateResponse
+	err := c.sendSpec(ctx, objectPath("services", ref)+"/check-update"+params{"version": version.String()}.encode(), spec, &checked)
+	return checked, err
+}
+
 // sendSpec posts a spec with a tagged image and the credentials in a header.
 func (c *Client) sendSpec(ctx context.Context, path string, spec api.ServiceSpec, out any) error {
 	if given := spec.TaskTemplate.ContainerSpec; given != nil {

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 
+	"github.com/docker/docker/api/types/swarm"
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"shoal/api"
@@ -57,6 +58,10 @@ func operations() map[string]operation {
 		"GET /route-settings":       {id: "RouteSettings", summary: "Get the settings for routes", out: ingress.StoredSettings{}},
 		"POST /route-settings/plan": {id: "RouteSettingsPlan", summary: "Preview other settings for routes", in: ingress.StoredSettings{}, out: ingress.SettingsPlan{}},
 		"POST /route-settings":      {id: "RouteSettingsUpdate", summary: "Replace the settings for routes", in: ingress.StoredSettings{}},
+		"POST /services/{id}/check-update": {
+			id: "ServiceUpdateCheck", summary: "Check an update of a service without applying it", in: api.ServiceSpec{}, out: swarm.ServiceUpdateResponse{},
+			params: params{query("version", positive, "The version of the service that the spec is based on.")},
+		},
 		"GET /why/{id}/connection": {
 			id: "WhyConnection", summary: "Explain whether a service or an address may connect to a service", out: api.Why{},
 			params: params{query("to", str, "SERVICE:PORT[/PROTOCOL] or ADDRESS:PORT[/PROTOCOL].")},

@@ -88,6 +88,7 @@ func serviceRoutes() []Route {
 		{"POST /services/{id}/update", Leader, Update, Services, deployers()},
 		{"DELETE /services/{id}", Leader, Delete, Services, deployers()},
 		{"GET /shoal/v1/services/{id}/revisions", Leader, Get, Services, readers()},
+		{"POST /shoal/v1/services/{id}/check-update", Leader, Update, Services, deployers()},
 		{"POST /shoal/v1/services/{id}/rollback", Leader, Update, Services, deployers()},
 		{"POST /shoal/v1/services/{id}/run", Leader, Update, Services, deployers()},
 		{"POST /shoal/v1/services/{id}/heartbeat", Leader, Update, Services, deployers()},

@@ -157,6 +157,9 @@ type Stack struct {
 	FailureLogs *TaskLogs `json:",omitempty"`
 	// UsedBy has a sentence for each gate or fence of the stack that others need. Lists omit it.
 	UsedBy []string `json:",omitempty"`
+	// Author and Commit are those of Revision.
+	Author string `json:",omitempty"`
+	Commit Commit `json:",omitzero"`
 }
 
 // TaskLogs are the last lines of a task's output, without the values of its secrets.

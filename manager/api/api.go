@@ -260,6 +260,7 @@ func (a *API) Routes() []Route {
 	add("POST", "/shoal/v1/route-settings", withBody(a.updateRouteSettings))
 	add("POST", "/shoal/v1/route-settings/plan", withBody(a.planRouteSettings))
 	add("GET", "/shoal/v1/services/{id}/revisions", inspector(a, query.FindService, query.RevisionsOf))
+	add("POST", "/shoal/v1/services/{id}/check-update", withBody(a.checkServiceUpdate))
 	add("POST", "/shoal/v1/services/{id}/rollback", a.rollBackService)
 	add("POST", "/shoal/v1/services/{id}/run", withBody(a.createOneOff))
 	add("POST", "/shoal/v1/services/{id}/heartbeat", withBody(a.renewOneOff))

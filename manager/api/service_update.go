@@ -18,14 +18,39 @@ import (
 )
 
 func (a *API) updateService(w http.ResponseWriter, r *http.Request, sent wireSpec, body []byte) error {
+	plan, err := a.planUpdate(w, r, sent)
+	if err != nil {
+		return err
+	}
+	return a.commit(w, r, body, plan)
+}
+
+// checkServiceUpdate responds as updateService would, but changes nothing.
+func (a *API) checkServiceUpdate(w http.ResponseWriter, r *http.Request, sent wireSpec, _ []byte) error {
+	plan, err := a.planUpdate(w, r, sent)
+	if err != nil {
+		return err
+	}
+	var out outcome
+	err = a.preview(r.Context(), func(v *state.View) (changes []state.Change, err error) {
+		changes, out, err = plan(v)
+		return changes, err
+	})
+	if err == nil {
+		writeBody(w, out.status, out.body)
+	}
+	return err
+}
+
+func (a *API) planUpdate(w http.ResponseWriter, r *http.Request, sent wireSpec) (writePlan, error) {
 	u := control.ServiceUpdate{Ref: r.PathValue("id"), Now: time.Now().UTC()}
 	u.Spec = api.ServiceSpec(sent)
 	if err := parseUpdate(r, &u); err != nil {
-		return err
+		return nil, err
 	}
 	u.FromScratch = u.Spec.TaskTemplate.Runtime == "" // the stored spec always has it
 	if err := validate.CheckSpecUpdate(&u.Spec); err != nil {
-		return err
+		return nil, err
 	}
 	var warnings []string
 	if !u.Rollback {
@@ -33,7 +58,7 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request, sent wireSpe
 	}
 	warnings = append(warnings, fieldWarnings(w)...)
 	u.Version = control.EquivalentVersion(a.config.Store.View(), u.Ref, u.Version)
-	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+	return func(v *state.View) ([]state.Change, outcome, error) {
 		response := swarm.ServiceUpdateResponse{Warnings: slices.Clone(warnings)}
 		u.Warn = func(text string) { response.Warnings = append(response.Warnings, text) }
 		changes, err := control.PlanServiceUpdate(v, u)
@@ -45,7 +70,7 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request, sent wireSpe
 		}
 		answer, err := encode(response)
 		return changes, outcome{http.StatusOK, answer}, err
-	})
+	}, nil
 }
 
 func parseUpdate(r *http.Request, u *control.ServiceUpdate) (err error) {
