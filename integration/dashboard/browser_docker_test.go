@@ -217,3 +217,17 @@ func (b *browser) checkLayout(name string) {
 		b.await("^true$", `width => innerWidth === width && document.documentElement.scrollWidth <= width`, width)
 	}
 }
+
+// clickChart uses the mouse at the newest time of a chart.
+func (b *browser) clickChart(series string) {
+	b.t.Helper()
+	var at proto.Point
+	text := b.await(`^\d+ \d+$`, `series => {
+		const box = document.querySelector("[data-series=" + series + "] .u-over").getBoundingClientRect()
+		return Math.round(box.right - 2) + " " + Math.round(box.top + 10)
+	}`, series)
+	_, err := fmt.Sscan(text, &at.X, &at.Y)
+	harness.Must(b.t, err)
+	harness.Must(b.t, b.page.Mouse.MoveTo(at))
+	harness.Must(b.t, b.page.Mouse.Click(proto.InputMouseButtonLeft, 1))
+}

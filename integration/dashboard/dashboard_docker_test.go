@@ -58,6 +58,7 @@ func TestDashboard(t *testing.T) {
 		{"read a compose file and its changes", s.readCompose},
 		{"edit a service", s.editService},
 		{"read the logs of a stack", s.readStackLogs},
+		{"look back", s.lookBack},
 		{"manage secrets, tokens and notifications", s.manageSettings},
 		{"back up, drill and restore", s.backUpAndRestore},
 		{"take a stack offline", s.takeOffline},

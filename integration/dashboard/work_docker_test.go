@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing/fstest"
 
+	"github.com/go-rod/rod/lib/proto"
+
 	"shoal/integration/harness"
 )
 
@@ -89,6 +91,7 @@ func (s *scenario) editService() {
 	s.open("/services/shop_web")
 	s.awaitText("#addresses a", "http://shop.test")
 	s.click("#heading button", "Edit")
+	s.awaitText("#edit .preview", "GREETING=hello")
 	s.fillField("image", localImage+":2")
 	s.fillField("set", "GREETING")
 	s.submit("Show plan", "must be NAME=VALUE")
@@ -112,10 +115,36 @@ func (s *scenario) readStackLogs() {
 	s.awaitText("#log-lines", "(?s)db is up.*web says good day")
 	s.checkLayout("logs")
 	s.await(`(?s)shop_db.1 \| db is up.*shop_web.1 \| web says good day\n$`, download)
-	s.await("^true$", `() => Object.assign(document.getElementById("log-until"), {value: "2020-01-01T00:00"}).dispatchEvent(new Event("change"))`)
+	s.fill("#log-filter", "SAYS (none)")
+	s.awaitCount("#log-lines > div", 0)
+	s.fill("#log-filter", "SAYS hello")
+	s.awaitText("#log-lines", "^[^|]*web says hello$")
+	s.open("/stacks/shop/logs?until=2020-01-01T00:00:00Z")
 	s.awaitText("#log-state", "ended")
 	s.await("^$", download)
 	s.awaitCount("#log-lines > div", 0)
+}
+
+// lookBack starts at the page of the stack, and reads the logs of the last minute with traffic.
+func (s *scenario) lookBack() {
+	s.open("/stacks/shop?period=hour")
+	s.awaitText("#summary", "(?s)http://shop.test.*Revision 2.*shop_data")
+	s.awaitText("#timeline", "(?s)updated service shop_web.*deployed revision 2 of stack shop")
+	s.awaitText("#charts .note", "mark deploys")
+	s.awaitText("[data-series=requests] figcaption", `\d/s`)
+	s.checkLayout("stack")
+	s.clickChart("requests")
+	s.await(`^/stacks/shop/logs\?since=.*&until=.* custom$`, `() => location.pathname + location.search + " " + document.getElementById("log-range").value`)
+	s.awaitText("#log-state", "ended")
+
+	harness.Must(s.t, s.page.SetViewport(&proto.EmulationSetDeviceMetricsOverride{Width: 390, Height: 900}))
+	const isMenuOpen = `() => document.getElementById("navigation").checkVisibility()`
+	s.await("^false$", isMenuOpen)
+	s.click("#menu", "Menu")
+	s.await("^true$", isMenuOpen)
+	s.checkLayout("menu")
+	s.click("#navigation a", "Timeline")
+	s.awaitText("#timeline", "shop: .*deployed revision 1")
 }
 
 func (s *scenario) manageSettings() {

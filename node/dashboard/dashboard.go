@@ -13,7 +13,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"shoal/node/dashboard/pages"
@@ -55,8 +54,6 @@ type Server struct {
 	sessions *sessions
 	attempts attempts
 	mux      *http.ServeMux
-
-	downloads atomic.Int32 // in progress
 }
 
 // New returns a server without sessions.

@@ -2,93 +2,88 @@ package dashboard
 
 import (
 	"bufio"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/docker/pkg/stdcopy"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/api/runspec"
+	"shoal/api/tasklog"
 	"shoal/internal/httperr"
 )
 
-// serveLogs adds the service web. Its task "a" is listed, and "b" appears later.
-func (f *fixture) serveLogs(tty bool, logs http.HandlerFunc) {
-	respond := func(pattern, body string) {
-		f.daemon.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) })
-	}
-	respond("GET /v1.47/services/web", fmt.Sprintf(`{"ID":"s","Spec":{"Name":"web","TaskTemplate":{"ContainerSpec":{"TTY":%v}}}}`, tty))
-	respond("GET /v1.47/tasks", `[{"ID":"a","Slot":1}]`)
-	respond("GET /v1.47/tasks/b", `{"ID":"b","Slot":2}`)
-	f.daemon.HandleFunc("GET /v1.47/services/s/logs", logs)
+// serveLogs responds to every query with the same records.
+func (f *fixture) serveLogs(records ...[]byte) {
+	f.daemon.HandleFunc("GET "+tasklog.Path, func(w http.ResponseWriter, _ *http.Request) {
+		for _, record := range records {
+			_, _ = w.Write(record)
+		}
+	})
 }
 
-func logMessage(second int, task, text string) []byte {
-	return fmt.Appendf(nil, "2026-01-01T00:00:%02d.000000000Z com.docker.swarm.node.id=n,%s=%s %s\n", second, taskIDAttribute, task, text)
+func lineRecord(second int, source tasklog.Source, isStderr bool, text string) []byte {
+	source.ID = source.TaskID
+	source.Service = "web"
+	line := tasklog.Line{Source: &source, Time: time.Date(2026, 1, 1, 0, 0, second, 0, time.UTC), Stderr: isStderr, Text: []byte(text)}
+	return new(tasklog.Encoder).AppendLine(nil, line)
+}
+
+func firstTask(second int, text string) []byte {
+	return lineRecord(second, tasklog.Source{TaskID: "a", Slot: 1}, false, text)
+}
+
+func gapRecord() []byte {
+	return tasklog.AppendRecord(nil, tasklog.Record{Gap: &tasklog.Gap{Reason: tasklog.Unreadable, Message: "node h2\n\nis down"}})
+}
+
+func endRecord() []byte {
+	return tasklog.AppendRecord(nil, tasklog.Record{End: &tasklog.End{Found: true}})
 }
 
 func TestLogEvents(t *testing.T) {
 	f := newFixture(t)
-	f.serveLogs(false, func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = stdcopy.NewStdWriter(w, stdcopy.Stdout).Write(logMessage(2, "a", "one\n\nevent: failure"))
-		_, _ = stdcopy.NewStdWriter(w, stdcopy.Stderr).Write(logMessage(1, "b,"+runspec.ContainerLabel+"=proxy", "two"))
-		_, _ = stdcopy.NewStdWriter(w, stdcopy.Stdout).Write(logMessage(3, "removed", ""))
-		_, _ = stdcopy.NewStdWriter(w, stdcopy.Systemerr).Write([]byte("node h2\n\nis down\n"))
-	})
-	w := f.send(f.newUser("ada"), request(http.MethodGet, "/stream/logs/web", nil))
+	f.serveLogs(firstTask(2, "one\r\revent: failure\r"), gapRecord(), lineRecord(1, tasklog.Source{TaskID: "b", Node: "h1", Container: "proxy"}, true, "two"))
+	w := f.send(f.newUser("ada"), request(http.MethodGet, "/stream/stack-logs/shop", nil))
 	want := []string{
 		"retry: 2000",
-		"id: 2026-01-01T00:00:02Z\n" + `data: {"task":"web.1","taskID":"a","stream":"stdout","time":"2026-01-01T00:00:02Z","text":"one\n\nevent: failure"}`,
-		`data: {"task":"web.2 [proxy]","taskID":"b","stream":"stderr","time":"2026-01-01T00:00:01Z","text":"two"}`,
-		"id: 2026-01-01T00:00:03Z\n" + `data: {"task":"web.removed","taskID":"removed","stream":"stdout","time":"2026-01-01T00:00:03Z","text":""}`,
-		"event: failure\ndata: error from daemon in stream: node h2 is down", "",
+		"id: 2026-01-01T00:00:02Z\n" + `data: {"task":"web.1","taskID":"a","stream":"stdout","time":"2026-01-01T00:00:02Z","text":"one\r\revent: failure"}`,
+		"event: gap\n" + `data: {"Reason":"unreadable","Message":"node h2\n\nis down"}`,
+		`data: {"task":"web.h1 [proxy]","taskID":"b","stream":"stderr","time":"2026-01-01T00:00:01Z","text":"two"}`,
+		"event: failure\ndata: the connection was lost before the end of the log: unexpected EOF", "",
 	}
 	if diff := cmp.Diff(want, strings.Split(w.Body.String(), "\n\n")); diff != "" {
 		t.Error(diff)
 	}
 }
 
-func TestLogsOfATTY(t *testing.T) {
-	f := newFixture(t)
-	f.serveLogs(true, func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = w.Write(logMessage(1, "a", strings.Repeat("x", maxLineBytes)+"\r"))
-		_, _ = w.Write(logMessage(2, "b", "next\r"))
-	})
-	w := f.send(f.newUser("ada"), request(http.MethodGet, "/stream/logs/web", nil))
-	if body := w.Body.String(); strings.Count(body, `"task":"web.1"`) != 2 || strings.Count(body, "xx") < maxLineBytes/2-1 {
-		t.Errorf("the long line was not split in two: %.200s", body)
-	}
-	expect(t, w, http.StatusOK, `"text":"next"}`)
-}
-
 func TestLogOptions(t *testing.T) {
 	f := newFixture(t)
 	user := f.newUser("ada")
 	queries := make(chan url.Values, 1)
-	f.serveLogs(false, func(w http.ResponseWriter, r *http.Request) {
+	f.daemon.HandleFunc("GET "+tasklog.Path, func(w http.ResponseWriter, r *http.Request) {
 		queries <- r.URL.Query()
-		httperr.Write(w, errdefs.ErrPermissionDenied.WithMessage("not in your scope"))
+		httperr.Write(w, errdefs.ErrUnavailable.WithMessage("not now"))
 	})
-	for _, test := range []struct{ query, lastEvent, want string }{
-		{"", "", "tail=100 since="},
-		{"?tail=0", "junk", "tail=0 since="},
-		{"?tail=5", "2026-01-01T00:00:02Z", "tail=10000 since=1767225602.000000001"},
+	for _, test := range []struct{ path, lastEvent, want string }{
+		{"logs/web", "", "follow=true&service=web&tail=100"},
+		{"logs/web/t1?tail=0&service=db&stack=blog", "junk", "follow=true&tail=0&task=t1"},
+		{"logs/web?tail=5", "2026-01-01T00:00:02Z", "follow=true&service=web&since=2026-01-01T00:00:02.000000001Z&tail=10000"},
+		{"stack-logs/shop?tail=5&grep=a%26b&until=2026-01-01T00:00:00Z", "", "grep=a&b&stack=shop&until=2026-01-01T00:00:00Z"},
 	} {
-		w := f.send(user, request(http.MethodGet, "/stream/logs/web"+test.query, nil, "Last-Event-ID", test.lastEvent))
-		expect(t, w, http.StatusOK, "event: failure\ndata: not in your scope\n\n")
-		if q := <-queries; "tail="+q.Get("tail")+" since="+q.Get("since") != test.want {
-			t.Errorf("%+v: the daemon got %v", test, q)
+		w := f.send(user, request(http.MethodGet, "/stream/"+test.path, nil, "Last-Event-ID", test.lastEvent))
+		expect(t, w, http.StatusOK, "event: failure\ndata: not now\n\n")
+		if got, _ := url.QueryUnescape((<-queries).Encode()); got != test.want {
+			t.Errorf("%+v: the daemon got %v", test, got)
 		}
 	}
-	expect(t, f.send(user, request(http.MethodGet, "/stream/logs/x%2F..%2Fweb", nil)), http.StatusOK, "not found")
-	for _, tail := range []string{"all", "-1", "10001"} {
-		expect(t, f.send(user, request(http.MethodGet, "/stream/logs/web?tail="+tail, nil)), http.StatusBadRequest, "from 0 to 10000")
+	for _, query := range []string{"tail=-1", "tail=10001", "grep=(", "since=yesterday"} {
+		name, _, _ := strings.Cut(query, "=")
+		expect(t, f.send(user, request(http.MethodGet, "/stream/logs/web?"+query, nil)), http.StatusBadRequest, "invalid "+name)
 	}
 }
 
@@ -97,7 +92,7 @@ func TestQuietLogStreamLastsAsLongAsItsSession(t *testing.T) {
 		f := newFixture(t)
 		user := f.newUser("ada")
 		released := make(chan struct{})
-		f.serveLogs(false, func(w http.ResponseWriter, r *http.Request) {
+		f.daemon.HandleFunc("GET "+tasklog.Path, func(w http.ResponseWriter, r *http.Request) {
 			_ = http.NewResponseController(w).Flush()
 			<-r.Context().Done()
 			close(released)
@@ -124,76 +119,28 @@ func TestQuietLogStreamLastsAsLongAsItsSession(t *testing.T) {
 
 func TestLogOfOneTaskEndsWithoutAnError(t *testing.T) {
 	f := newFixture(t)
-	f.serveLogs(true, http.NotFound)
-	f.daemon.HandleFunc("GET /v1.47/tasks/b/logs", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(logMessage(1, "b", "bye")) })
-	w := f.send(f.newUser("ada"), request(http.MethodGet, "/stream/logs/web/b", nil))
+	f.serveLogs(firstTask(1, "bye"), endRecord())
+	w := f.send(f.newUser("ada"), request(http.MethodGet, "/stream/logs/web/a", nil))
 	expect(t, w, http.StatusOK, `"text":"bye"}`+"\n\nevent: end\n")
 }
 
-func TestADownloadIsSortedAndSaysWhatItLacks(t *testing.T) {
+func TestALongRangeIsShownInPartsAndDownloadedWhole(t *testing.T) {
 	f := newFixture(t)
-	f.serveLogs(false, func(w http.ResponseWriter, _ *http.Request) {
-		for _, second := range []int{2, 3, 1} {
-			_, _ = stdcopy.NewStdWriter(w, stdcopy.Stdout).Write(logMessage(second, "a", "line"))
-		}
-		_, _ = stdcopy.NewStdWriter(w, stdcopy.Systemerr).Write([]byte("node h2 is down"))
-	})
-	w := f.send(f.newUser("operator"), request(http.MethodGet, "/stream/logs/web?download=1&until=2026-01-01T00:00:02Z", nil))
-	expect(t, w, http.StatusOK, "01.000000000Z web.1 | line\n2026-01-01T00:00:02.000000000Z web.1 | line\nThis log is incomplete")
+	f.serveLogs([]byte(strings.Repeat(string(firstTask(1, "line")), maxRangeLines+1)), gapRecord(), endRecord())
+	const path = "/stream/logs/web?until=2026-01-01T00:00:02Z"
+	user := f.newUser("operator")
+	page := f.send(user, request(http.MethodGet, path, nil))
+	expect(t, page, http.StatusOK, "event: more\n")
+	download := f.send(user, request(http.MethodGet, path+"&download=1", nil))
+	expect(t, download, http.StatusOK, "01.000000000Z web.1 | line\nThis log is incomplete: node h2")
+	if shown, saved := strings.Count(page.Body.String(), `"line"`), strings.Count(download.Body.String(), "| line"); shown != maxRangeLines || saved != maxRangeLines+1 {
+		t.Errorf("%d lines were shown, and %d downloaded", shown, saved)
+	}
 }
 
-func TestDownloadsAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t)
-		user := f.newUser("operator")
-		download := func(status int, text string) {
-			expect(t, f.send(user, request(http.MethodGet, "/stream/logs/web?download=1", nil)), status, text)
-		}
-		proceed := make(chan struct{})
-		f.serveLogs(false, func(w http.ResponseWriter, _ *http.Request) {
-			<-proceed
-			_, _ = stdcopy.NewStdWriter(w, stdcopy.Stdout).Write(logMessage(1, "a", strings.Repeat("x", maxDownloadBytes)))
-		})
-		for range maxDownloads {
-			go download(http.StatusBadRequest, "shorter time range")
-		}
-		synctest.Wait()
-		download(http.StatusTooManyRequests, "try again")
-		close(proceed)
-		synctest.Wait()
-		download(http.StatusBadRequest, "shorter time range")
-	})
-}
-
-func TestADownloadOfAStackThatTimesOutIsIncomplete(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t)
-		f.daemon.HandleFunc("GET /shoal/v1/stacks/shop", func(w http.ResponseWriter, _ *http.Request) {
-			fmt.Fprint(w, `{"Services": [{"ID": "web", "Name": "web"}]}`)
-		})
-		f.serveLogs(true, func(w http.ResponseWriter, r *http.Request) {
-			_, _ = w.Write(logMessage(1, "a", "first"))
-			_ = http.NewResponseController(w).Flush()
-			<-r.Context().Done()
-		})
-		w := f.send(f.newUser("operator"), request(http.MethodGet, "/stream/stack-logs/shop?download=1", nil))
-		expect(t, w, http.StatusOK, "first\nThis log is incomplete")
-	})
-}
-
-func TestAnUnreadableServiceDoesNotHideTheLogsOfItsStack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t)
-		f.daemon.HandleFunc("GET /shoal/v1/stacks/shop", func(w http.ResponseWriter, _ *http.Request) {
-			fmt.Fprint(w, `{"Services": [{"ID": "gone", "Name": "gone"}, {"ID": "web", "Name": "web"}]}`)
-		})
-		f.serveLogs(true, func(w http.ResponseWriter, r *http.Request) {
-			synctest.Wait() // until the other service has failed
-			_, _ = w.Write(logMessage(1, "a", "first"))
-			_ = http.NewResponseController(w).Flush()
-			<-r.Context().Done()
-		})
-		w := f.send(f.newUser("operator"), request(http.MethodGet, "/stream/stack-logs/shop", nil))
-		expect(t, w, http.StatusOK, `"text":"first"}`+"\n\nevent: failure\ndata: service gone:")
-	})
+func TestAnInterruptedDownloadSaysSo(t *testing.T) {
+	f := newFixture(t)
+	f.serveLogs(firstTask(1, "first"))
+	w := f.send(f.newUser("operator"), request(http.MethodGet, "/stream/stack-logs/shop?download=1", nil))
+	expect(t, w, http.StatusOK, "first\nThis log is incomplete")
 }

@@ -23,6 +23,7 @@ import (
 )
 
 const (
+	lookupTimeout = 2 * time.Second
 	// detachKeys replaces Docker's default, which would hold back Ctrl-P.
 	detachKeys   = "ctrl-^,ctrl-_,ctrl-^"
 	ctrlC, ctrlD = "\x03", "\x04"
@@ -195,3 +196,8 @@ func (t *terminal) close(status websocket.StatusCode, reason string) {
 	}
 	_ = t.socket.Close(status, strings.ToValidUTF8(reason, "")) // the browser may have gone
 }
+
+// messageWriter sends each write as one message.
+type messageWriter func(message []byte) error
+
+func (w messageWriter) Write(p []byte) (int, error) { return len(p), w(p) }

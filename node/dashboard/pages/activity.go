@@ -90,6 +90,6 @@ func auditPage(ctx context.Context, r request) (page, error) {
 	entries, err := r.Client.Audit(ctx, maxAuditEntries)
 	slices.Reverse(entries)
 	return page{Title: "Audit log", Template: "audit", Data: newList(r, entries, func(a api.Audit) []string {
-		return append([]string{a.Who, a.Call}, a.What...)
+		return append([]string{a.Who, a.Action, a.Call}, a.What...)
 	})}, err
 }

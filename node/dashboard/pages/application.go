@@ -8,25 +8,27 @@ import (
 	"time"
 
 	"shoal/api/ingress"
-	"shoal/api/overview"
-	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 )
 
-// application is a stack on the first page.
+// application is a stack on the first page, and at the top of its own.
 type application struct {
-	Name     string
-	Badge    badge
-	Revision uint64
-	Images   []string
-	Routes   []ingress.RouteStatus // one for each URL
-	Rate     float64               // requests per second
+	stackspec.Stack
+	Badge   badge
+	Volumes []applicationVolume
+	Routes  []ingress.RouteStatus // one for each URL
+	Rate    float64               // requests per second
 	// BackupAt is the oldest of the last good backups of its volumes. WithoutBackup counts those that have none.
 	BackupAt      time.Time
 	WithoutBackup int
 	// WithoutSchedule counts the volumes that were backed up only by hand.
 	WithoutSchedule int
+}
+
+type applicationVolume struct {
+	Ref      string
+	BackupAt time.Time // of its last good backup
 }
 
 // loadApplications is a fragment, because the leader asks the proxies for their traffic.
@@ -35,27 +37,35 @@ func loadApplications(ctx context.Context, r request) (list[*application], error
 	if errStacks != nil || len(stacks) == 0 {
 		return list[*application]{}, errStacks
 	}
-	o, errOverview := r.Client.Overview(ctx, overview.Query{})
+	all, err := describeApplications(ctx, r, stacks)
+	return newList(r, all, func(*application) []string { return nil }), err
+}
+
+func loadApplication(ctx context.Context, r request) (*application, error) {
+	stack, err := r.Client.InspectStack(ctx, r.name())
+	if err != nil {
+		return nil, err
+	}
+	described, err := describeApplications(ctx, r, []stackspec.Stack{stack})
+	return described[0], err
+}
+
+func describeApplications(ctx context.Context, r request, stacks []stackspec.Stack) ([]*application, error) {
 	routes, errRoutes := r.Client.ListRoutes(ctx)
 	volumes, errVolumes := r.Client.ListVolumes(ctx, false)
 	operations, errOperations := r.Client.ListVolumeOperations(ctx)
 	problems := loadProblems(ctx, r)
 	byService := map[string]*application{}
 	all := mapped(stacks, func(s stackspec.Stack) *application {
-		a := &application{Name: s.Name, Revision: s.Revision, Badge: stackBadge(string(s.Phase), problems.ofStack(s.Name))}
+		a := &application{Stack: s, Badge: stackBadge(string(s.Phase), problems.ofStack(s.Name))}
 		for _, service := range s.Services {
 			byService[service.Name] = a
 		}
 		return a
 	})
-	for _, s := range o.Services {
-		if a := byService[s.Name]; a != nil && !slices.Contains(a.Images, specdiff.Image(s.Image)) {
-			a.Images = append(a.Images, specdiff.Image(s.Image))
-		}
-	}
 	addRoutes(byService, routes.Routes)
 	addBackups(byService, volumes, operations)
-	return newList(r, all, func(*application) []string { return nil }), errors.Join(errOverview, errRoutes, errVolumes, errOperations)
+	return all, errors.Join(errRoutes, errVolumes, errOperations)
 }
 
 func addRoutes(byService map[string]*application, routes []ingress.RouteStatus) {
@@ -92,6 +102,7 @@ func addBackups(byService map[string]*application, volumes []volumespec.Volume, 
 		delete(users, nil)
 		at := lastGoodBackup(v, lastChecks[v.Ref])
 		for a := range users {
+			a.Volumes = append(a.Volumes, applicationVolume{v.Ref, at})
 			if isManual := v.Backups == nil && !at.IsZero(); isManual {
 				a.WithoutSchedule++
 			}

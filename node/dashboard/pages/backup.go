@@ -79,7 +79,7 @@ func backupActions(volume, repository string, b volumespec.Backup) []action {
 		Command: command("volume", "verify", "--start", volume, "--repo", repository, "--backup", b.ID),
 	}, {
 		ID: "restore-" + b.ID, Label: "Restore", Title: "Restore " + volume + " to " + timestamp(b.TakenAt) + "?", Allowed: true, Confirm: volume,
-		Text: "Its tasks restart without the writes since then, and lose their logs. Its current data goes to the trash. " +
+		Text: "Its tasks restart without the writes since then. Its current data goes to the trash. " +
 			"Volumes that were backed up with it are restored too.",
 		URL:     objectPath("volumes", volume, "restore") + query,
 		Command: command("volume", "restore", volume, "--repo", repository, "--backup", b.ID),

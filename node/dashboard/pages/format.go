@@ -28,7 +28,7 @@ func templateFuncs() template.FuncMap {
 		"timestamp": timestamp, "isOpenable": isOpenable,
 		"badge": badgeOf, "serviceBadge": serviceBadge, "progressBadge": progressBadge, "taskBadge": taskBadge, "nodeBadge": nodeBadge,
 		"serviceState": serviceState, "nodeState": nodeState, "problemBadge": problemBadge, "problemURL": problemURL,
-		"volumeBadge": volumeBadge, "taskName": taskName, "nodeRole": nodeRole, "signals": signals, "charts": newChartSection,
+		"volumeBadge": volumeBadge, "taskName": taskName, "nodeRole": nodeRole, "signals": signals,
 	}
 }
 

@@ -1,16 +1,15 @@
 package pages
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"shoal/api"
 	"shoal/api/appspec"
 	"shoal/api/specdiff"
+	"shoal/api/stackspec"
 )
 
 // revision is an entry in the history of a service, stack or release.
@@ -21,6 +20,9 @@ type revision struct {
 	Badge              badge
 	Summary            string
 	Author, Message    string
+	Commit             stackspec.Commit
+	// Changes summarize how it differs from its predecessor.
+	Changes []string
 }
 
 // history lists revisions, newest first, and compares the selected one with its predecessor.
@@ -78,13 +80,25 @@ func stackHistoryPage(ctx context.Context, r request) (page, error) {
 		return page{}, err
 	}
 	stored, err := r.Client.StackRevisions(ctx, stack.Name)
-	var revisions []revision
-	for i, rev := range stored {
-		summary := cmp.Or(strings.Join(specdiff.NewImages(stored, i), ", "), count(len(rev.Spec.Services), "service"))
-		outcome := badgeOf(string(rev.Outcome))
-		revisions = append(revisions, revision{rev.Number, rev.RollbackTo, rev.CreatedAt, rev.Current, outcome, summary, rev.Author, rev.Message})
-	}
+	revisions := mapped(stored, func(rev stackspec.Revision) revision {
+		return revision{
+			Number: rev.Number, RollbackTo: rev.RollbackTo, At: rev.CreatedAt, Current: rev.Current, Badge: badgeOf(string(rev.Outcome)),
+			Summary: summarizeRevision(rev), Author: rev.Author, Message: rev.Message, Commit: rev.Commit, Changes: rev.Changes,
+		}
+	})
 	return withHistory(r, stackHeading(r, stack, "history", nil), "stacks", revisions, stack.Revision, r.Identity.CanDeploy(stack.Name)), err
+}
+
+func summarizeRevision(rev stackspec.Revision) string {
+	switch {
+	case rev.Commit.Subject != "":
+		return rev.Commit.Subject
+	case len(rev.Changes) == 1:
+		return rev.Changes[0]
+	case len(rev.Changes) > 1:
+		return count(len(rev.Changes), "change")
+	}
+	return count(len(rev.Spec.Services), "service")
 }
 
 func releaseHistoryPage(ctx context.Context, r request) (page, error) {
@@ -95,7 +109,7 @@ func releaseHistoryPage(ctx context.Context, r request) (page, error) {
 	revisions := mapped(release.History, func(rev appspec.Revision) revision {
 		return revision{
 			Number: rev.Number, RollbackTo: rev.RollbackTo, At: rev.UpdatedAt, Current: rev.Status == appspec.Deployed,
-			Badge: badgeOf(string(rev.Status)), Summary: rev.Chart.Name + " " + rev.Chart.Version, Author: rev.Author,
+			Badge: badgeOf(string(rev.Status)), Summary: rev.Chart.Name + " " + rev.Chart.Version, Author: rev.Author, Commit: rev.Commit,
 		}
 	})
 	slices.Reverse(revisions)

@@ -27,7 +27,8 @@ func navigation(r request) []navigationItem {
 		item("", "Volumes", "/volumes", "v", "M4 6c0-4 16-4 16 0s-16 4-16 0v12c0 4 16 4 16 0V6M4 12c0 4 16 4 16 0"),
 		item("", "Networks", "/networks", "w", "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4"),
 		item("", "Routes", "/routes", "u", "M3 12h6l5-6h7M9 12l5 6h7"),
-		item("Activity", "Events", "/events", "e", "M3 12h4l3-8 4 16 3-8h4"),
+		item("Activity", "Timeline", "/timeline", "h", "M5 6h.01M10 6h10M5 12h.01M10 12h10M5 18h.01M10 18h10"),
+		item("", "Events", "/events", "e", "M3 12h4l3-8 4 16 3-8h4"),
 		item("", "Failures", "/failures", "f", "M12 3l10 18H2zM12 10v5M12 18h.01"),
 	}
 	if r.catalog != nil {

@@ -34,6 +34,7 @@ type nodeData struct {
 	BlockedEvictions []string
 	Facts            []fact
 	Tasks            taskTable
+	Charts           chartSection
 }
 
 func nodePage(ctx context.Context, r request) (page, error) {
@@ -54,7 +55,7 @@ func nodePage(ctx context.Context, r request) (page, error) {
 	tasks.Terminals = r.Identity.CanDeploy("")
 	return page{
 		Title: summary.Name, Parents: []link{{Text: "Nodes", URL: "/nodes"}}, Badge: nodeBadge(summary), Actions: nodeActions(r, summary),
-		Template: "node", Script: "charts", Data: nodeData{summary, node.BlockedEvictions, facts, tasks},
+		Template: "node", Script: "charts", Data: nodeData{summary, node.BlockedEvictions, facts, tasks, nodeCharts(r.period(lastHour), summary.ID)},
 		Problems: r.Problems.ofObject(summary.ID),
 	}, err
 }

@@ -74,6 +74,8 @@ func (p *Pages) addPages() {
 		"/services/{name}/failures": serviceFailuresPage,
 		"/stacks/{name}/definition": stackDefinitionPage,
 		"/stacks/{name}/logs":       stackLogsPage,
+		"/stacks/{name}/requests":   stackRequestsPage,
+		"/timeline":                 timelinePage,
 		"/volumes/{name}/backups":   backupsPage,
 		"/secrets":                  secretsPage,
 		"/tokens":                   tokensPage,
@@ -109,7 +111,13 @@ func (p *Pages) addFragments() {
 	p.mux.Handle("GET /services/{name}/diff", fragment(p, "diff", loadServiceDiff))
 	p.mux.Handle("GET /services/{name}/containers", fragment(p, "fact-list", loadContainers))
 	p.mux.Handle("GET /services/{name}/requests", fragment(p, "requests", loadServiceRequests))
-	p.mux.Handle("GET /stacks/{name}/requests", fragment(p, "requests", loadStackRequests))
+	p.mux.Handle("GET /stacks/{name}/rates", fragment(p, "requests", loadStackRequests))
+	p.mux.Handle("GET /stacks/{name}/request-log", fragment(p, "request-log", loadRequestLog))
+	p.mux.Handle("GET /stacks/{name}/summary", fragment(p, "stack-summary", loadApplication))
+	p.mux.Handle("GET /stacks/{name}/timeline", fragment(p, "timeline", loadTimeline))
+	p.mux.Handle("GET /timeline/entries", fragment(p, "timeline", loadTimeline))
+	p.mux.Handle("GET /stacks/{name}/chart", p.chart(loadStackChart))
+	p.mux.Handle("GET /services/{name}/variables", fragment(p, "variables", loadVariables))
 	p.mux.Handle("GET /services/{name}/chart", p.chart(loadServiceChart))
 	p.mux.Handle("GET /nodes/{name}/host", fragment(p, "host", loadHost))
 	p.mux.Handle("GET /nodes/{name}/drain-effects", fragment(p, "drain-effects", loadDrainEffects))

@@ -52,6 +52,7 @@ func TestLinksResolve(t *testing.T) {
 	c := newShop(t, "shop/eu?#1")
 	respond(c, "/shoal/v1/usage/services", []usage.ServiceUsage{})
 	respond(c, "/shoal/v1/usage/nodes", []usage.NodeUsage{})
+	respond(c, "/shoal/v1/usage/requests", usage.RequestLog{})
 	respond(c, api.StatusPath, []api.Finding{})
 	links := regexp.MustCompile(`(?:href|hx-get| src)="(/[^"]*)"`)
 	seen := map[string]bool{"/": true, "/usage": true}

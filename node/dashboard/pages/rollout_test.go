@@ -48,8 +48,8 @@ func TestRequestsByRevision(t *testing.T) {
 		Name: "web", Requests: &rate, Revisions: []usage.RevisionRate{{Revision: 2, RequestRate: rate}},
 		Missing: []usage.MissingNode{{Name: "n2", Error: "node is down"}},
 	}})
-	for _, page := range []string{"/services/web", "/stacks/shop"} {
-		c.get(page).expect(http.StatusOK, `hx-get="`+page+`/requests"`)
-		c.get(page+"/requests").expect(http.StatusOK, "<td>2</td><td>12.5</td><td>4.00%</td><td>20ms</td>", "from n2").without("unrouted")
+	for page, fragment := range map[string]string{"/services/web": "/services/web/requests", "/stacks/shop": "/stacks/shop/rates"} {
+		c.get(page).expect(http.StatusOK, `hx-get="`+fragment+`"`)
+		c.get(fragment).expect(http.StatusOK, "<td>2</td><td>12.5</td><td>4.00%</td><td>20ms</td>", "from n2").without("unrouted")
 	}
 }

@@ -39,6 +39,7 @@ type serviceData struct {
 	Autoscaler *autoscale.Status
 	Decisions  []autoscale.Decision
 	Revision   uint64
+	Charts     chartSection
 	// HasContainerFacts means that [loadContainers] has something to show.
 	HasContainerFacts bool
 }
@@ -61,6 +62,7 @@ func servicePage(ctx context.Context, r request) (page, error) {
 	tasks.Terminals = r.Identity.CanDeploy(summary.Stack)
 	data := serviceData{Service: summary, Job: isJob(summary), Update: service.UpdateStatus, Facts: serviceFacts(service), Tasks: tasks}
 	data.Verdict = service.Verdict
+	data.Charts = workloadCharts(r.period(lastHour), "services", summary.Name, "Replicas")
 	data.Revision, data.HasContainerFacts = back.From, len(containerFacts(service.Spec, specdiff.Masker{})) > 0
 	if data.Job {
 		data.Runs, err = r.Client.ListJobRuns(ctx, summary.ID)

@@ -28,7 +28,7 @@ func replicasField(replicas uint64, autoscaler *autoscale.Status) field {
 }
 
 func serviceActions(r request, s overview.Service, service api.Service, autoscaler *autoscale.Status) []action {
-	actions := []action{editAction(s)}
+	actions := []action{editAction(s, service)}
 	if mode := service.Spec.Mode.Replicated; mode != nil && mode.Replicas != nil {
 		actions = append(actions, action{
 			ID: "scale", Label: "Scale", Title: "Scale " + s.Name, Text: "Scaling down stops tasks. Zero replicas stop the service.",

@@ -3,12 +3,16 @@ package pages
 import (
 	"cmp"
 	"context"
+	"math"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/containerd/errdefs"
 	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/swarm"
+	"github.com/docker/go-units"
 
 	"shoal/api"
 	"shoal/api/client"
@@ -25,14 +29,17 @@ type editPlan struct {
 	Version    uint64
 }
 
-func editAction(s overview.Service) action {
+func editAction(s overview.Service, service api.Service) action {
+	limits := limitsOf(service.Spec.TaskTemplate)
 	a := action{
-		ID: "edit", Label: "Edit", Title: "Change the image or variables of " + s.Name, Text: "Empty fields change nothing.",
-		Command: command("service", "update", s.Name) + " ", HasPlan: true,
+		ID: "edit", Label: "Edit", Title: "Change the image, variables or limits of " + s.Name, Text: "Empty fields change nothing.",
+		Command: command("service", "update", s.Name) + " ", HasPlan: true, Preview: objectPath("services", s.Name, "variables"),
 		Fields: []field{
 			{Name: "image", Label: "Image", Type: "text", Flag: "--image ", Optional: true, Hint: "Now " + specdiff.Image(s.Image)},
 			{Name: "set", Label: "Variables to set", Type: "textarea", Flag: "--env-add ", Optional: true, Hint: "One NAME=VALUE on each line. Quotes are part of the value."},
 			{Name: "unset", Label: "Variables to remove", Type: "textarea", Flag: "--env-rm ", Optional: true, Hint: "One name on each line."},
+			{Name: "memory", Label: "Memory limit", Type: "text", Flag: "--limit-memory ", Optional: true, Placeholder: "such as 512M", Hint: limitHint(limits.MemoryBytes, byteSize)},
+			{Name: "cpus", Label: "CPU limit", Type: "text", Flag: "--limit-cpu ", Optional: true, Placeholder: "such as 0.5", Hint: limitHint(limits.NanoCPUs, cpus)},
 		},
 	}
 	if !isJob(s) {
@@ -42,6 +49,33 @@ func editAction(s overview.Service) action {
 		})
 	}
 	return a
+}
+
+func limitsOf(task swarm.TaskSpec) swarm.Limit {
+	if task.Resources == nil || task.Resources.Limits == nil {
+		return swarm.Limit{}
+	}
+	return *task.Resources.Limits
+}
+
+func limitHint(limit int64, format func(int64) string) string {
+	if limit == 0 {
+		return "Now none."
+	}
+	return "Now " + format(limit) + "; 0 removes it."
+}
+
+// loadVariables is a fragment, because values are masked with those of a release, and reading these is audited.
+func loadVariables(ctx context.Context, r request) ([]string, error) {
+	service, _, err := r.Client.InspectService(ctx, url.PathEscape(r.name()), swarm.ServiceInspectOptions{}) // Docker's client does not escape it
+	if err != nil || service.Spec.TaskTemplate.ContainerSpec == nil {
+		return nil, err
+	}
+	masker, err := stackMasker(ctx, r, service.Spec.Labels[stackspec.Label])
+	if err != nil {
+		return nil, err
+	}
+	return mapped(service.Spec.TaskTemplate.ContainerSpec.Env, func(variable string) string { return specdiff.Veil(masker.Text(variable)) }), nil
 }
 
 // editService responds with the plan, or applies it if the service is still at the version of that plan.
@@ -90,6 +124,11 @@ func planEdit(ctx context.Context, r request, service api.Service, edited swarm.
 		}
 		planned.Warnings = []string{"The next deploy of " + stack + " overwrites this change, so make it in its files too."}
 	}
+	checked, err := r.Client.CheckServiceUpdate(ctx, service.ID, service.Version, api.ServiceSpec{ServiceSpec: edited})
+	if err != nil && !errdefs.IsNotFound(err) { // an older leader checks only the update itself
+		return outcome{}, err
+	}
+	planned.Warnings = append(planned.Warnings, checked.Warnings...)
 	alone := func(s api.ServiceSpec) stackspec.Spec { return stackspec.Spec{Services: []api.ServiceSpec{s}} }
 	planned.Plan.Difference, err = r.compare(stack, alone(service.Spec), alone(after), mask)
 	return planned, err
@@ -97,8 +136,11 @@ func planEdit(ctx context.Context, r request, service api.Service, edited swarm.
 
 // editedSpec returns a copy of spec with the changes of the form.
 func editedSpec(r request, spec swarm.ServiceSpec) (_ swarm.ServiceSpec, err error) {
-	if r.text("image")+r.text("set")+r.text("unset") == "" {
-		return spec, apierr.Invalid("enter an image or a variable")
+	if r.text("image")+r.text("set")+r.text("unset")+r.text("memory")+r.text("cpus") == "" {
+		return spec, apierr.Invalid("enter an image, a variable or a limit")
+	}
+	if spec.TaskTemplate.Resources, err = editedResources(r, spec.TaskTemplate); err != nil {
+		return spec, err
 	}
 	container := *cmp.Or(spec.TaskTemplate.ContainerSpec, &swarm.ContainerSpec{})
 	spec.TaskTemplate.ContainerSpec = &container
@@ -115,6 +157,31 @@ func editedSpec(r request, spec swarm.ServiceSpec) (_ swarm.ServiceSpec, err err
 	}
 	container.Env, err = editedVariables(container.Env, r.lines("set"), r.lines("unset"))
 	return spec, err
+}
+
+func editedResources(r request, task swarm.TaskSpec) (*swarm.ResourceRequirements, error) {
+	if r.text("memory")+r.text("cpus") == "" {
+		return task.Resources, nil
+	}
+	limits := limitsOf(task)
+	if text := r.text("memory"); text != "" {
+		bytes, err := units.RAMInBytes(text)
+		if err != nil || bytes < 0 {
+			return nil, apierr.Invalid("invalid memory limit %.40q: use a size such as 512M, or 0 for none", text)
+		}
+		limits.MemoryBytes = bytes
+	}
+	if text := r.text("cpus"); text != "" {
+		const maxCPUs = 1 << 20
+		cores, err := strconv.ParseFloat(text, 64)
+		if isInRange := cores >= 0 && cores <= maxCPUs; err != nil || !isInRange {
+			return nil, apierr.Invalid("invalid CPU limit %.40q: use a number such as 0.5, or 0 for none", text)
+		}
+		limits.NanoCPUs = int64(math.Round(cores * 1e9))
+	}
+	resources := *cmp.Or(task.Resources, &swarm.ResourceRequirements{})
+	resources.Limits = &limits
+	return &resources, nil
 }
 
 func editedVariables(env, set, unset []string) ([]string, error) {

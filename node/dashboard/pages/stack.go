@@ -46,6 +46,7 @@ type stackData struct {
 	Stack    stackRow
 	Services list[overview.Service]
 	Facts    []fact
+	Charts   chartSection
 }
 
 func stackPage(ctx context.Context, r request) (page, error) {
@@ -62,7 +63,9 @@ func stackPage(ctx context.Context, r request) (page, error) {
 	facts.add("Networks", stack.Networks...)
 	facts.add("Secrets", stack.Secrets...)
 	facts.add("Configs", stack.Configs...)
-	pg := stackHeading(r, stack, "stack", stackData{newStackRow(stack), serviceList(r, o.Services), facts})
+	charts := workloadCharts(r.period(lastDay), "stacks", stack.Name, "Tasks")
+	pg := stackHeading(r, stack, "stack", stackData{newStackRow(stack), serviceList(r, o.Services), facts, charts})
+	pg.Script = "charts"
 	allowed := r.Identity.CanDeploy(stack.Name)
 	pg.Actions = rolloutActions("stack", stack.Name, allowed, o.Services...)
 	pg.Actions = append(pg.Actions, lifecycleActions(r, stack.Name, stack.Phase, source, isRelease)...)
@@ -79,7 +82,7 @@ func stackHeading(r request, s stackspec.Stack, template string, data any) page 
 	problems := r.Problems.ofStack(s.Name)
 	return page{
 		Title: s.Name, Parents: []link{{Text: "Stacks", URL: "/stacks"}}, Badge: stackBadge(string(s.Phase), problems), Problems: problems,
-		Tabs: tabs(r, objectPath("stacks", s.Name), "Logs", "Definition", "History"), Template: template, Data: data,
+		Tabs: tabs(r, objectPath("stacks", s.Name), "Logs", "Requests", "Definition", "History"), Template: template, Data: data,
 	}
 }
 

@@ -69,7 +69,7 @@ func lifecycleActions(r request, name string, phase stackspec.Phase, source *git
 	add(action{
 		ID: "remove", Label: "Remove", Command: command("stack", "rm", name) + " ", Confirm: name,
 		Text:   "Removes its services, networks, secrets, configs and history. This cannot be rolled back.",
-		Fields: []field{{Name: "volumes", Label: "Also move its volumes to the trash", Type: "checkbox", Value: "--volumes"}},
+		Fields: []field{{Name: "volumes", Label: "Also move its volumes to the trash, and delete its logs", Type: "checkbox", Value: "--volumes"}},
 	})
 	return actions
 }
@@ -98,11 +98,15 @@ func syncStack(ctx context.Context, r request) (outcome, error) {
 }
 
 func removeStack(ctx context.Context, r request) (outcome, error) {
-	remove := r.Client.RemoveStack
-	if r.FormValue("volumes") != "" {
-		remove = r.Client.RemoveStackWithVolumes
+	removing := outcome{Message: "Removing " + r.name() + "."}
+	if r.FormValue("volumes") == "" {
+		return removing, r.Client.RemoveStack(ctx, r.name())
 	}
-	return outcome{Message: "Removing " + r.name() + "."}, remove(ctx, r.name())
+	if err := r.Client.RemoveStackWithVolumes(ctx, r.name()); err != nil {
+		return removing, err
+	}
+	removing.Warnings = r.Client.DeleteLogs(ctx, r.name())
+	return removing, nil
 }
 
 func uninstallRelease(ctx context.Context, r request) (outcome, error) {

@@ -9,6 +9,7 @@ import (
 
 	"shoal/api/access"
 	"shoal/api/gitspec"
+	"shoal/api/quotaspec"
 	"shoal/api/volumespec"
 	"shoal/raftstore/state"
 )
@@ -37,7 +38,7 @@ func TestAnEditAppliesOnlyThePlanThatWasShown(t *testing.T) {
 	before := c.store.Updates()
 	c.post("/services/web/edit", form).expect(http.StatusOK, "nothing was applied")
 	form.Set("version", web().Version.String())
-	for _, bad := range []url.Values{{}, {"set": {"export A=b"}}, {"set": {"=b"}}, {"unset": {"NOT"}}, {"image": {"Web 1"}}} {
+	for _, bad := range []url.Values{{}, {"set": {"export A=b"}}, {"set": {"=b"}}, {"unset": {"NOT"}}, {"image": {"Web 1"}}, {"memory": {"lots"}}, {"cpus": {"NaN"}}} {
 		bad.Set("version", form.Get("version"))
 		c.post("/services/web/edit", bad).expect(http.StatusBadRequest)
 	}
@@ -47,6 +48,24 @@ func TestAnEditAppliesOnlyThePlanThatWasShown(t *testing.T) {
 	c.post("/services/web/edit", form).expect(http.StatusOK, "Updating web")
 	if env := web().Spec.TaskTemplate.ContainerSpec.Env; !slices.Equal(env, []string{"DB_PASSWORD=password-of-web:2", "NOTE=a=b", "NEW="}) {
 		t.Errorf("the variables are %q", env)
+	}
+}
+
+func TestAnEditShowsVariablesAndPlansLimitsAgainstQuotas(t *testing.T) {
+	c := newShop(t, "shop")
+	c.get("/services/web/variables").expect(http.StatusOK, "NOTE=", "DB_PASSWORD=").without("password-of-web", "sensitive-value")
+	c.store.Put(&state.Quota{Spec: quotaspec.Spec{Name: "shop", Stacks: []string{"shop"}, Limits: quotaspec.Amounts{MemoryBytes: 1 << 30}}})
+	before := c.store.Updates()
+	c.post("/services/web/edit", url.Values{"memory": {"2G"}}).expect(http.StatusConflict, "quota")
+	form := url.Values{"memory": {"128M"}, "cpus": {"0.5"}}
+	c.post("/services/web/edit", form).expect(http.StatusOK, "memory: 128M", "0.5")
+	if c.store.Updates() != before {
+		t.Fatal("a plan has changed the state")
+	}
+	form.Set("version", c.store.View().Service("web").Version.String())
+	c.post("/services/web/edit", form).expect(http.StatusOK, "Updating web")
+	if got := limitsOf(c.store.View().Service("web").Spec.TaskTemplate); got.MemoryBytes != 128<<20 || got.NanoCPUs != 5e8 {
+		t.Errorf("the limits are %+v", got)
 	}
 }
 

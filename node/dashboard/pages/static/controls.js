@@ -1,5 +1,5 @@
-// Dialogs, actions, the list filter, the theme switch and keyboard shortcuts. Listeners are
-// on the document because live updates replace elements.
+// Dialogs, actions, the list filter, the menu, the theme switch and keyboard shortcuts.
+// Listeners are on the document because live updates replace elements.
 
 import { refresh } from "./live.js";
 
@@ -61,12 +61,28 @@ document.addEventListener("click", (event) => {
   if ("close" in button.dataset) button.closest("dialog").close();
   if ("dismiss" in button.dataset) result.replaceChildren();
   if (button.id === "theme") switchTheme();
+  if (button.id === "menu") button.ariaExpanded = String(button.ariaExpanded !== "true");
+});
+
+const TIME_FORMAT = new Intl.DateTimeFormat([], { month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23" });
+
+// <local-time> shows a time in the browser's zone, like the charts and logs. Live updates leave a shadow root alone.
+customElements.define("local-time", class extends HTMLElement {
+  static observedAttributes = ["datetime"];
+
+  attributeChangedCallback(_, __, time) {
+    (this.shadowRoot ?? this.attachShadow({ mode: "open" })).textContent = TIME_FORMAT.format(new Date(time));
+  }
 });
 
 let filterTimer;
 
 function applyFilter(text) {
-  history.replaceState(null, "", location.pathname + (text ? `?${new URLSearchParams({ q: text })}` : ""));
+  const query = new URLSearchParams(location.search);
+  query.delete("page");
+  if (text) query.set("q", text);
+  else query.delete("q");
+  history.replaceState(null, "", location.pathname + (query.size ? `?${query}` : ""));
   clearTimeout(filterTimer);
   filterTimer = setTimeout(refresh, FILTER_DELAY_MS);
 }
