@@ -24,14 +24,20 @@ import (
 // happens whenever another test starts a lab. rules are host resolver rules, such as "MAP NAME ADDRESS".
 func Start(t *testing.T, host *lab.Host, rules ...string) *rod.Page {
 	t.Helper()
+	return StartBeside(t, host.Engine(), host.Addr, rules...)
+}
+
+// StartBeside is Start in the namespace of a process. labAddr is that of any host of its lab.
+func StartBeside(t *testing.T, process *lab.Process, labAddr string, rules ...string) *rod.Page {
+	t.Helper()
 	commandsIn, commands, err := os.Pipe()
 	harness.Must(t, err)
 	responses, responsesOut, err := os.Pipe()
 	harness.Must(t, err)
 	var output bytes.Buffer
 	dir := t.TempDir()
-	rules = append(rules, "MAP * ~NOTFOUND", "EXCLUDE 127.0.0.1", "EXCLUDE localhost", "EXCLUDE "+subnetPattern(host.Addr))
-	cmd := exec.Command("nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", host.Engine().PID()),
+	rules = append(rules, "MAP * ~NOTFOUND", "EXCLUDE 127.0.0.1", "EXCLUDE localhost", "EXCLUDE "+subnetPattern(labAddr))
+	cmd := exec.Command("nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", process.PID()),
 		"chromium", "--headless", "--no-sandbox", "--remote-debugging-pipe", "--user-data-dir="+dir, "--window-size=1280,900",
 		"--ignore-certificate-errors", "--no-first-run", "--no-proxy-server", "--disable-gpu", "--disable-dev-shm-usage",
 		"--disable-background-networking", "--disable-component-update", "--disable-extensions", "--disable-features=BackForwardCache",

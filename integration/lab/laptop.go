@@ -48,7 +48,18 @@ func NewLaptop(ctx context.Context, h *Host) (Laptop, error) {
 
 // Shell runs a script in the user's home, until its first failure. It returns standard output and standard error.
 func (l Laptop) Shell(ctx context.Context, script string) (string, error) {
-	return l.host.Run(ctx, "setpriv", "--reuid=laptop", "--regid=laptop", "--clear-groups",
-		"env", "-i", "-C", laptopHome, "HOME="+laptopHome, "TMPDIR="+laptopHome+"/tmp", "GOPROXY=off",
-		"PATH="+laptopHome+"/go/bin:"+laptopHome+"/sdk/bin:/usr/bin", "sh", "-euc", "exec 2>&1\n"+script)
+	return l.host.Run(ctx, asLaptopUser(script)...)
+}
+
+// Start runs a script as Shell does, in the background.
+func (l Laptop) Start(ctx context.Context, name, script string) (*Process, error) {
+	return l.host.Start(ctx, name, asLaptopUser(script)...)
+}
+
+func asLaptopUser(script string) []string {
+	return []string{
+		"setpriv", "--reuid=laptop", "--regid=laptop", "--clear-groups",
+		"env", "-i", "-C", laptopHome, "HOME=" + laptopHome, "TMPDIR=" + laptopHome + "/tmp", "GOPROXY=off",
+		"PATH=" + laptopHome + "/go/bin:" + laptopHome + "/sdk/bin:/usr/bin", "sh", "-euc", "exec 2>&1\n" + script,
+	}
 }

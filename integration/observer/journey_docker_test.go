@@ -34,6 +34,7 @@ var journeySteps = []struct {
 	{name: "BadRelease", take: (*journey).badRelease},
 	{name: "Update", take: (*journey).update},
 	{name: "Inspect", take: (*journey).inspect},
+	{name: "LookBack", take: (*journey).lookBack, minHosts: 3},
 	{name: "RestoreUpload", take: (*journey).restoreUpload},
 	{name: "AddGitSource", take: (*journey).addGitSource},
 	{name: "LoseFirstHost", take: (*journey).loseFirstHost},

@@ -19,7 +19,7 @@ const (
 	linesPerRelease = 50
 )
 
-// talkingStack has a task on each host that prints numbered lines, whose length tells the release, and a job.
+// talkingStack has a task on each host that prints numbered lines, whose length tells the release, and a service whose logs are not kept.
 func talkingStack(release, replicas int) string {
 	return fmt.Sprintf(`services:
   talk:
@@ -43,6 +43,7 @@ func savedLogs(t *testing.T, s *harness.Site) {
 		s.Deploy(t, "logs", talkingStack(release, 3))
 	}
 	harness.Shoal(t, h1, "run", "--entrypoint", "/bin/web", "logs_talk", "echo", "rows of a dump")
+	harness.Shoal(t, h1, "run", "--entrypoint", "/bin/web", "logs_private", "echo", "card number")
 	s.Deploy(t, "logs", talkingStack(releases-1, 0))
 	harness.Shoal(t, h1, "service", "rm", "logs_private")
 	harness.AwaitOutput(t, h2, "logs --grep dump logs_talk", "logs_talk-run-", "| rows of a dump")
