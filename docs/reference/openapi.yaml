@@ -446,6 +446,8 @@ components:
       type: object
     api.Audit:
       properties:
+        Action:
+          type: string
         At:
           format: date-time
           type: string
@@ -1233,6 +1235,8 @@ components:
       properties:
         Atomic:
           type: boolean
+        Commit:
+          $ref: '#/components/schemas/stackspec.Commit'
         Content:
           $ref: '#/components/schemas/appspec.Content'
         Description:
@@ -1397,6 +1401,8 @@ components:
           type: string
         Chart:
           $ref: '#/components/schemas/appspec.Chart'
+        Commit:
+          $ref: '#/components/schemas/stackspec.Commit'
         Description:
           type: string
         FailedHook:
@@ -4187,12 +4193,23 @@ components:
         Reason:
           type: string
       type: object
+    stackspec.Commit:
+      properties:
+        Hash:
+          type: string
+        Modified:
+          type: boolean
+        Subject:
+          type: string
+      type: object
     stackspec.Deploy:
       properties:
         AllowSecondWriter:
           type: boolean
         Atomic:
           type: boolean
+        Commit:
+          $ref: '#/components/schemas/stackspec.Commit'
         Message:
           type: string
         Plan:
@@ -4300,6 +4317,13 @@ components:
       properties:
         Author:
           type: string
+        Changes:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Commit:
+          $ref: '#/components/schemas/stackspec.Commit'
         CreatedAt:
           format: date-time
           type: string
@@ -4357,6 +4381,10 @@ components:
       type: object
     stackspec.Stack:
       properties:
+        Author:
+          type: string
+        Commit:
+          $ref: '#/components/schemas/stackspec.Commit'
         Configs:
           items:
             type: string
@@ -4885,6 +4913,14 @@ components:
         UpdateConfig:
           $ref: '#/components/schemas/swarm.UpdateConfig'
       type: object
+    swarm.ServiceUpdateResponse:
+      properties:
+        Warnings:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
     swarm.SpreadOver:
       nullable: true
       properties:
@@ -4952,6 +4988,68 @@ components:
         State:
           type: string
       type: object
+    tasklog.Deleted:
+      properties:
+        Warnings:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    timeline.Entry:
+      properties:
+        At:
+          format: date-time
+          type: string
+        Author:
+          type: string
+        Commit:
+          $ref: '#/components/schemas/stackspec.Commit'
+        Details:
+          items:
+            type: string
+          nullable: true
+          type: array
+        End:
+          format: date-time
+          type: string
+        Kind:
+          type: string
+        Ongoing:
+          type: boolean
+        Revision:
+          format: int64
+          type: integer
+        Service:
+          type: string
+        Severity:
+          type: string
+        Stack:
+          type: string
+        Text:
+          type: string
+      type: object
+    timeline.Gap:
+      properties:
+        Before:
+          format: date-time
+          type: string
+        Reason:
+          type: string
+      type: object
+    timeline.Timeline:
+      properties:
+        Entries:
+          items:
+            $ref: '#/components/schemas/timeline.Entry'
+          nullable: true
+          type: array
+        Gaps:
+          items:
+            $ref: '#/components/schemas/timeline.Gap'
+          nullable: true
+          type: array
+      type: object
     usage.Amount:
       properties:
         MemoryBytes:
@@ -4972,6 +5070,64 @@ components:
           format: int64
           type: integer
       type: object
+    usage.FailurePeriod:
+      properties:
+        Failures:
+          format: int64
+          type: integer
+        Requests:
+          format: int64
+          type: integer
+        Since:
+          format: date-time
+          type: string
+        Until:
+          format: date-time
+          type: string
+      type: object
+    usage.Figures:
+      properties:
+        Missing:
+          items:
+            $ref: '#/components/schemas/usage.MissingNode'
+          nullable: true
+          type: array
+        Nodes:
+          items:
+            $ref: '#/components/schemas/usage.NodeFigures'
+          nullable: true
+          type: array
+        Points:
+          items:
+            $ref: '#/components/schemas/usage.Point'
+          nullable: true
+          type: array
+        Routes:
+          items:
+            $ref: '#/components/schemas/usage.RouteFigures'
+          nullable: true
+          type: array
+        Services:
+          items:
+            $ref: '#/components/schemas/usage.ServiceFigures'
+          nullable: true
+          type: array
+        Since:
+          format: date-time
+          type: string
+        Step:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Until:
+          format: date-time
+          type: string
+        Warnings:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
     usage.History:
       properties:
         Missing:
@@ -4989,6 +5145,9 @@ components:
       properties:
         bootID:
           type: string
+        cpus:
+          format: int64
+          type: integer
         disks:
           items:
             $ref: '#/components/schemas/usage.Disk'
@@ -5000,6 +5159,60 @@ components:
         memoryTotal:
           format: int64
           type: integer
+        nanoCPUs:
+          format: int64
+          type: integer
+      type: object
+    usage.HostFigures:
+      properties:
+        Capacity:
+          $ref: '#/components/schemas/usage.Amount'
+        DiskTotal:
+          format: int64
+          type: integer
+        DiskUsed:
+          format: int64
+          type: integer
+        Mean:
+          $ref: '#/components/schemas/usage.Amount'
+        Peak:
+          $ref: '#/components/schemas/usage.Amount'
+      type: object
+    usage.LoggedRequest:
+      properties:
+        Host:
+          type: string
+        ID:
+          type: string
+        Latency:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Method:
+          type: string
+        Node:
+          type: string
+        Omitted:
+          format: int64
+          type: integer
+        Path:
+          type: string
+        Reason:
+          type: string
+        Route:
+          type: string
+        Service:
+          type: string
+        ServiceID:
+          type: string
+        Status:
+          format: int64
+          type: integer
+        TaskID:
+          type: string
+        Time:
+          format: date-time
+          type: string
       type: object
     usage.MissingNode:
       properties:
@@ -5009,6 +5222,17 @@ components:
           type: string
         Name:
           type: string
+      type: object
+    usage.NodeFigures:
+      properties:
+        Host:
+          $ref: '#/components/schemas/usage.HostFigures'
+        ID:
+          type: string
+        Name:
+          type: string
+        Tasks:
+          $ref: '#/components/schemas/usage.TaskFigures'
       type: object
     usage.NodeUsage:
       properties:
@@ -5034,6 +5258,67 @@ components:
           type: integer
         Used:
           $ref: '#/components/schemas/usage.Amount'
+      type: object
+    usage.Point:
+      properties:
+        Host:
+          $ref: '#/components/schemas/usage.HostFigures'
+        Requests:
+          $ref: '#/components/schemas/usage.RequestFigures'
+        Tasks:
+          $ref: '#/components/schemas/usage.TaskFigures'
+        Time:
+          format: date-time
+          type: string
+      type: object
+    usage.RequestFigures:
+      properties:
+        Count:
+          format: int64
+          type: integer
+        Failures:
+          format: int64
+          type: integer
+        Held:
+          format: int64
+          type: integer
+        P50:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        P95:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        P99:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        PerSecond:
+          type: number
+      type: object
+    usage.RequestLog:
+      properties:
+        KeptSince:
+          format: date-time
+          type: string
+        Missing:
+          items:
+            $ref: '#/components/schemas/usage.MissingNode'
+          nullable: true
+          type: array
+        Requests:
+          items:
+            $ref: '#/components/schemas/usage.LoggedRequest'
+          nullable: true
+          type: array
+        Truncated:
+          type: boolean
+        Warnings:
+          items:
+            type: string
+          nullable: true
+          type: array
       type: object
     usage.RequestRate:
       properties:
@@ -5066,6 +5351,24 @@ components:
           format: int64
           type: integer
       type: object
+    usage.RouteFigures:
+      properties:
+        Failing:
+          items:
+            $ref: '#/components/schemas/usage.FailurePeriod'
+          nullable: true
+          type: array
+        Removed:
+          type: boolean
+        Requests:
+          $ref: '#/components/schemas/usage.RequestFigures'
+        Route:
+          type: string
+        Service:
+          type: string
+        ServiceID:
+          type: string
+      type: object
     usage.Sample:
       properties:
         MemoryBytes:
@@ -5094,6 +5397,26 @@ components:
           type: integer
         TaskID:
           type: string
+      type: object
+    usage.ServiceFigures:
+      properties:
+        ID:
+          type: string
+        Limit:
+          $ref: '#/components/schemas/usage.Amount'
+        Mean:
+          $ref: '#/components/schemas/usage.Amount'
+        Name:
+          type: string
+        Peak:
+          $ref: '#/components/schemas/usage.Amount'
+        PeakAt:
+          format: date-time
+          type: string
+        Requests:
+          $ref: '#/components/schemas/usage.RequestFigures'
+        Reservation:
+          $ref: '#/components/schemas/usage.Amount'
       type: object
     usage.ServiceUsage:
       properties:
@@ -5130,6 +5453,15 @@ components:
             $ref: '#/components/schemas/usage.TaskUsage'
           nullable: true
           type: array
+      type: object
+    usage.TaskFigures:
+      properties:
+        Mean:
+          $ref: '#/components/schemas/usage.Amount'
+        Peak:
+          $ref: '#/components/schemas/usage.Amount'
+        Replicas:
+          type: number
       type: object
     usage.TaskUsage:
       properties:
@@ -7072,6 +7404,57 @@ paths:
         - deployer
         - viewer
       x-verb: get
+  /shoal/v1/history:
+    get:
+      operationId: History
+      parameters:
+        - description: Only this stack.
+          in: query
+          name: stack
+          schema:
+            type: string
+        - description: 'Start of the range: RFC 3339, a Unix time, or a duration before
+            now such as 1d.'
+          in: query
+          name: since
+          schema:
+            type: string
+        - description: End of the range, in the same forms.
+          in: query
+          name: until
+          schema:
+            type: string
+        - description: Only these kinds of entries, separated by commas.
+          in: query
+          name: kind
+          schema:
+            type: string
+        - description: Number of newest entries to list, at most 10000. Defaults to
+            1000.
+          in: query
+          name: limit
+          schema:
+            type: integer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/timeline.Timeline'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List what has happened to stacks, oldest first
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: list
   /shoal/v1/images/adopt:
     post:
       operationId: ImageAdopt
@@ -7537,6 +7920,114 @@ paths:
         - viewer
         - anonymous
       x-verb: create
+  /shoal/v1/logs:
+    delete:
+      operationId: LogsDelete
+      parameters:
+        - description: Name of the stack.
+          in: query
+          name: stack
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/tasklog.Deleted'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Delete the saved logs of a stack that was removed
+      tags:
+        - logs
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: delete
+    get:
+      operationId: Logs
+      parameters:
+        - description: Name of a stack. Specify exactly one of stack, service and
+            task.
+          in: query
+          name: stack
+          schema:
+            type: string
+        - description: Name or ID of a service.
+          in: query
+          name: service
+          schema:
+            type: string
+        - description: Name or ID of a task.
+          in: query
+          name: task
+          schema:
+            type: string
+        - description: Start of the range. Includes removed tasks.
+          in: query
+          name: since
+          schema:
+            format: date-time
+            type: string
+        - description: End of the range.
+          in: query
+          name: until
+          schema:
+            format: date-time
+            type: string
+        - description: A regular expression in Go's syntax. Includes removed tasks.
+          in: query
+          name: grep
+          schema:
+            maxLength: 1024
+            type: string
+        - description: Revision of the service. Includes removed tasks.
+          in: query
+          name: revision
+          schema:
+            minimum: 1
+            type: integer
+        - description: Name of an init container or a sidecar, or main.
+          in: query
+          name: container
+          schema:
+            type: string
+        - description: Number of matching lines from the end of each container's log.
+          in: query
+          name: tail
+          schema:
+            minimum: 0
+            type: integer
+        - description: Continue with new lines and new tasks.
+          in: query
+          name: follow
+          schema:
+            type: boolean
+      responses:
+        "200":
+          content:
+            text/plain:
+              schema:
+                type: string
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Read or search the logs of a stack, service or task in the order of
+        time
+      tags:
+        - logs
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: get
   /shoal/v1/metrics:
     get:
       operationId: Metrics
@@ -8843,6 +9334,47 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/services/{id}/check-update:
+    post:
+      operationId: ServiceUpdateCheck
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: The version of the service that the spec is based on.
+          in: query
+          name: version
+          schema:
+            minimum: 1
+            type: integer
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/api.ServiceSpec'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/swarm.ServiceUpdateResponse'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Check an update of a service without applying it
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
   /shoal/v1/services/{id}/failure:
     get:
       operationId: ServiceFailure
@@ -9653,6 +10185,66 @@ paths:
         - client
         - manager
       x-verb: update
+  /shoal/v1/usage/figures:
+    get:
+      operationId: Figures
+      parameters:
+        - description: Only the services of this stack.
+          in: query
+          name: stack
+          schema:
+            type: string
+        - description: Service names or IDs. Defaults to all services.
+          in: query
+          name: service
+          schema:
+            items:
+              type: string
+            type: array
+        - description: Node names or IDs. Defaults to all nodes.
+          in: query
+          name: node
+          schema:
+            items:
+              type: string
+            type: array
+        - description: 'Start of the range: a timestamp, or a duration before now
+            such as 7d. Defaults to an hour before the end.'
+          in: query
+          name: since
+          schema:
+            type: string
+        - description: End of the range, in the same form. Defaults to now.
+          in: query
+          name: until
+          schema:
+            type: string
+        - description: Least time between points, such as 1m. The default yields at
+            most 360 points.
+          in: query
+          name: step
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/usage.Figures'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Get the requests and the usage in a range of the last week
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: list
   /shoal/v1/usage/nodes:
     get:
       operationId: NodeUsage
@@ -9716,6 +10308,68 @@ paths:
         - deployer
         - viewer
       x-verb: get
+  /shoal/v1/usage/requests:
+    get:
+      operationId: RequestLog
+      parameters:
+        - description: Only the services of this stack.
+          in: query
+          name: stack
+          schema:
+            type: string
+        - description: Service names or IDs. Defaults to all services.
+          in: query
+          name: service
+          schema:
+            items:
+              type: string
+            type: array
+        - description: Host of the request or of its route.
+          in: query
+          name: host
+          schema:
+            type: string
+        - description: Status such as 502, or class such as 5xx.
+          in: query
+          name: status
+          schema:
+            type: string
+        - description: Value of X-Request-Id.
+          in: query
+          name: id
+          schema:
+            type: string
+        - description: 'Start of the range: a timestamp, or a duration before now
+            such as 1h. Defaults to a week ago.'
+          in: query
+          name: since
+          schema:
+            type: string
+        - description: End of the range, in the same form. Defaults to now.
+          in: query
+          name: until
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/usage.RequestLog'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List failed and slow requests, oldest first
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: list
   /shoal/v1/usage/services:
     get:
       operationId: ServiceUsage
