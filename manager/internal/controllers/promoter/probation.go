@@ -52,6 +52,9 @@ func (p probation) add(t traffic, b state.Baseline, now time.Time) probation {
 		reason: api.VerdictServerErrors, isCertain: run.evidence(limit) >= worseEvidence,
 		message: fmt.Sprintf("%.0f%% of its requests fail, against %.0f%% before the update", 100*run.share(), 100*oldShare),
 	}
+	if b.Total.Requests+b.Recent.Requests == 0 {
+		found.message = fmt.Sprintf("%.0f%% of its requests fail; the version before it passed its checks, but had no requests to compare", 100*run.share())
+	}
 	return probation{counted: &total, run: run, errors: found.following(p.errors, now)}
 }
 
