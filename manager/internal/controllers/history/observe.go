@@ -211,7 +211,11 @@ func (o *observer) run(serviceID string, number uint64, old, status jobspec.Stat
 	}
 	o.runs[key] = true
 	t := o.lastTask(s, func(t *state.Task) bool { return t.JobIteration != nil && t.JobIteration.Index == number })
-	o.add(failure.Job, s, t, fmt.Sprintf("run %d failed: %s", number, status.Message)).succeeded = status.State == jobspec.Succeeded
+	run := "a run"
+	if r := o.view.JobRun(serviceID, number); r != nil {
+		run = fmt.Sprintf("run %.12s", r.ID) // as "shoal job logs" takes it
+	}
+	o.add(failure.Job, s, t, run+" failed: "+status.Message).succeeded = status.State == jobspec.Succeeded
 }
 
 // lastTask returns the matching task that best explains a failure, or nil. It may have been reaped since.
