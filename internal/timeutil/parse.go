@@ -31,13 +31,14 @@ func ParseDuration(text string) (time.Duration, error) {
 }
 
 // ParseMoment parses the value of a flag such as --since: a duration before now, or what Docker accepts as a
-// timestamp. A time without a zone is in that of now.
+// timestamp, also with a space before the hour. A time without a zone is in that of now.
 func ParseMoment(text string, now time.Time) (time.Time, error) {
 	if ago, err := ParseDuration(text); err == nil && text != "0" { // "0" is a Unix time
 		return now.Add(-ago), nil
 	}
 	invalid := errors.New(`must be a duration such as "10m" or "3d", or a time such as "2006-01-02T15:04"`)
-	unix, err := timestamp.GetTimestamp(text, now)
+	asInTables := strings.NewReplacer(" UTC", "Z", " ", "T")
+	unix, err := timestamp.GetTimestamp(asInTables.Replace(text), now)
 	if err != nil || text == "" {
 		return time.Time{}, invalid
 	}
