@@ -14,7 +14,7 @@ import (
 func TestInCompose(t *testing.T) {
 	for line, want := range map[string]string{
 		"TaskTemplate.Resources.Limits.MemoryBytes=536870912":                  "deploy.resources.limits.memory=512M",
-		"TaskTemplate.Resources.Reservations.MemoryBytes=1000":                 "deploy.resources.reservations.memory=1000",
+		"TaskTemplate.Resources.Reservations.MemoryBytes=1000":                 "deploy.resources.reservations.memory=1000B",
 		"TaskTemplate.Resources.Limits.NanoCPUs=250000000":                     "deploy.resources.limits.cpus=0.25",
 		"TaskTemplate.ContainerSpec.StopGracePeriod=90000000000":               "stop_grace_period=1m30s",
 		"TaskTemplate.ContainerSpec.Healthcheck.StartInterval=1000000000":      "healthcheck.start_interval=1s",
@@ -70,6 +70,13 @@ func TestSummaryNamesSettingsWithoutSecretsOrHashes(t *testing.T) {
 		"service web: image web:2, deploy.resources.limits.memory from 128M to 256M, variable DSN",
 	}
 	if got := Summary(from, to); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestServicesWithTheSameChangeShareALine(t *testing.T) {
+	got := joinServices([]string{"service a: new build", "secret s: added", "service b: added", "service c: new build", "service d: new build"})
+	if want := []string{"services a, c, d: new build", "secret s: added", "service b: added"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

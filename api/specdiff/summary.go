@@ -17,7 +17,7 @@ const (
 	maxNameBytes       = 100
 )
 
-// Summary says briefly how two specs of a stack differ, with a line for each object, such as
+// Summary says briefly how two specs of a stack differ, with a line for each change, such as
 // "service shop_web: image shop:2, variable DEBUG". It has no values that could be secrets.
 func Summary(from, to stackspec.Spec) (lines []string) {
 	for _, p := range Parts(from, to) {
@@ -30,7 +30,28 @@ func Summary(from, to stackspec.Spec) (lines []string) {
 			lines = append(lines, summarizePart(p)...)
 		}
 	}
-	return atMost(lines, maxSummaryObjects)
+	return atMost(joinServices(lines), maxSummaryObjects)
+}
+
+// joinServices puts the services with the same change on one line, as those that share a build.
+func joinServices(lines []string) (joined []string) {
+	const prefix = "service "
+	lineOf := map[string]int{} // by change
+	for _, line := range lines {
+		name, change, _ := strings.Cut(line, ": ")
+		i, isKnown := lineOf[change]
+		switch {
+		case !strings.HasPrefix(name, prefix):
+			joined = append(joined, line)
+		case isKnown:
+			_, names, _ := strings.Cut(strings.TrimSuffix(joined[i], ": "+change), " ")
+			joined[i] = "services " + names + ", " + strings.TrimPrefix(name, prefix) + ": " + change
+		default:
+			lineOf[change] = len(joined)
+			joined = append(joined, line)
+		}
+	}
+	return joined
 }
 
 func summarizePart(p Part) []string {
