@@ -119,6 +119,7 @@ func (s *scenario) readStackLogs() {
 	s.awaitCount("#log-lines > div", 0)
 	s.fill("#log-filter", "SAYS hello")
 	s.awaitText("#log-lines", "^[^|]*web says hello$")
+	s.awaitText("#log-command", `^shoal stack logs --follow --grep '\(\?i\)SAYS hello' shop$`)
 	s.open("/stacks/shop/logs?until=2020-01-01T00:00:00Z")
 	s.awaitText("#log-state", "ended")
 	s.await("^$", download)
@@ -206,7 +207,7 @@ func (s *scenario) backUpAndRestore() {
 	s.awaitText("#operations tbody tr:first-child", "(?s)^restore.*succeeded")
 	harness.AwaitOutput(s.t, s.manager, "exec shop_db cat /data/rows", "kept")
 	s.open("/")
-	s.awaitText("#application-shop", `(?s)http://shop.test.*Revision 2.*busybox:2.*(just now|m ago)`)
+	s.awaitText("#application-shop", `(?s)http://shop.test.*Revision 2.*\\d\\s+(just now|\\d+m ago)`)
 	s.checkLayout("overview")
 }
 

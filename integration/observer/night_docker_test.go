@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,7 +52,11 @@ func (j *journey) lookBack(t *testing.T) {
 		return output, exitCode == 0 && output == ""
 	})
 
-	j.run(t, "shoal route ls --since 1d", "FAILING SINCE", n.failedAt.UTC().Format("2006-01-02T15:04"))
+	periods := regexp.MustCompile(`(?m)^(\S+T\d\d:\d\d) +(\S+T\d\d:\d\d) `).FindAllStringSubmatch(j.run(t, "TZ=UTC shoal route ls --since 1d"), -1)
+	minute := n.failedAt.UTC().Format("2006-01-02T15:04")
+	if !slices.ContainsFunc(periods, func(p []string) bool { return p[1] <= minute && minute <= p[2] }) {
+		t.Errorf("no period of failure contains %s", minute)
+	}
 	j.run(t, "shoal history shop", "laptop (unverified) as ", "from commit "+n.commit+` "`+badSubject+`"`, "rolled back", "out of memory", "Attempt 5")
 	requests := j.run(t, "shoal route logs --since 1d "+shopDomain, n.requestID, "/checkout")
 	if !regexp.MustCompile(`\b200\b.*/products`).MatchString(requests) {
@@ -70,8 +75,7 @@ func (j *journey) stageNight(t *testing.T) (n night) {
 		git init -q -b main; git add .; `+git+"commit -qm "+harness.Quoted(badSubject)+"; shoal deploy shop")
 	n.commit = strings.TrimSpace(j.run(t, "git -C shop rev-parse --short=7 HEAD"))
 	to := target{proxy: j.hosts[len(j.hosts)-1], host: shopDomain}
-	n.failedAt = time.Now()
-	for range 10 {
+	for range 100 { // a share that the other steps' requests in this minute do not hide
 		response, err := j.shop.client.send(t.Context(), to, "/checkout", nil)
 		harness.Must(t, err)
 		response.Body.Close()
@@ -80,6 +84,7 @@ func (j *journey) stageNight(t *testing.T) (n night) {
 		}
 		n.requestID = response.Header.Get("X-Request-Id")
 	}
+	n.failedAt = time.Now()
 	j.run(t, `! shoal exec shop_worker python -c 'b"x" * 2**29'`)
 
 	locked := make(chan error, 1)

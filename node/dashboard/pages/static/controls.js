@@ -22,7 +22,7 @@ function openDialog(id) {
   input?.select();
 }
 
-function quote(word) {
+export function quote(word) {
   return /^[\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 

@@ -1,5 +1,7 @@
 // Follows and searches the logs of a task, a service or a stack. Lines are only ever inserted as text.
 
+import { quote } from "./controls.js";
+
 const MAX_LINES = 5000;
 const RETRY_MS = 2000;
 const BATCH_MS = 50;
@@ -22,6 +24,8 @@ const state = document.getElementById("log-state");
 const failure = document.getElementById("log-error");
 const gaps = document.getElementById("log-gaps");
 const more = document.getElementById("log-more");
+const command = document.getElementById("log-command");
+const followCommand = command.textContent;
 
 let source;
 let retryTimer;
@@ -111,10 +115,20 @@ function restoreSelection() {
   }
 }
 
-// streamURL searches on the nodes for the literal text, in any case.
+// patternOf matches the literal text in any case.
+const patternOf = (text) => `(?i)${text.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&")}`;
+
+function showCommand(selected) {
+  const flags = hasEnd() ? [] : ["--follow"];
+  if (selected.has("minutes")) flags.push("--since", `${selected.get("minutes")}m`);
+  for (const name of ["since", "until"]) if (selected.has(name)) flags.push(`--${name}`, selected.get(name));
+  if (selected.has("search")) flags.push("--grep", quote(patternOf(selected.get("search"))));
+  command.textContent = followCommand.replace("--follow", () => flags.join(" "));
+}
+
 function streamURL(selected) {
   const query = new URLSearchParams({ tail: tail.value });
-  if (selected.has("search")) query.set("grep", `(?i)${selected.get("search").replace(/[\\.+*?()|[\]{}^$]/g, "\\$&")}`);
+  if (selected.has("search")) query.set("grep", patternOf(selected.get("search")));
   if (selected.has("minutes")) query.set("since", new Date(Date.now() - selected.get("minutes") * 60_000).toISOString());
   for (const name of ["since", "until"]) if (selected.has(name)) query.set(name, selected.get(name));
   return `${document.getElementById("logs").dataset.src}?${query}`;
@@ -134,6 +148,7 @@ function connect(after) {
   tail.parentElement.hidden = hasEnd();
   const selected = selection();
   history.replaceState(null, "", location.pathname + (selected.size ? `?${selected}` : ""));
+  showCommand(selected);
   lines.dataset.empty = "";
   if (hasEnd() && until.value < since.value) {
     setState("the range ends before it starts", "bad");
