@@ -71,6 +71,8 @@ const (
 	Rotated Reason = "rotated"
 	// NotSaved lines were deleted with their container.
 	NotSaved Reason = "not-saved"
+	// NoLog means that a service has a log driver that cannot be read. That is Unreadable unless a stack was asked for.
+	NoLog Reason = "no-log"
 	// Damaged lines are in a file that cannot be read to its end.
 	Damaged Reason = "damaged"
 )

@@ -8,8 +8,12 @@ import (
 	"time"
 )
 
-// maxJoined bounds a line that is put together from the pieces of 16 KiB into which engines split it.
-const maxJoined = 256 << 10
+const (
+	// pieceSize is where engines split a line. All its pieces have the same time.
+	pieceSize = 16 << 10
+	// maxJoined bounds a line that is put together again.
+	maxJoined = 256 << 10
+)
 
 // Entry is a line without its newline. Its slices are valid until the next one is read.
 type Entry struct {
@@ -28,7 +32,7 @@ func (e ReportedError) Error() string { return string(e) }
 // Entries yields the lines of the log, and last the error if it was not read to its end.
 func (r *Reader) Entries() iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		j := joiner{yield: func(e Entry) bool { return yield(e, nil) }}
+		j := joiner{yield: func(e Entry) bool { return yield(r.withoutSeams(e), nil) }}
 		var entry Entry
 		for {
 			m, err := r.Next()
@@ -56,6 +60,20 @@ func (r *Reader) Entries() iter.Seq2[Entry, error] {
 			}
 		}
 	}
+}
+
+// withoutSeams removes the prefixes of the further pieces of a long line, which nothing sets apart in the log of a terminal.
+func (r *Reader) withoutSeams(e Entry) Entry {
+	if r.framed || len(e.Text) <= pieceSize {
+		return e
+	}
+	prefix := e.Time.UTC().AppendFormat(nil, "2006-01-02T15:04:05.000000000Z ")
+	if r.details {
+		prefix = append(prefix, e.Attrs...)
+		prefix = append(prefix, ' ')
+	}
+	e.Text = bytes.ReplaceAll(e.Text, prefix, nil)
+	return e
 }
 
 // joiner holds partial entries until their line ends. Its methods return false once yield has.

@@ -33,7 +33,7 @@ func TestEntries(t *testing.T) {
 		"no last newline":    {log: frames(stdcopy.Stdout, "a\n", "bb"), want: []string{"1 false", "2 true"}},
 		"several lines":      {log: frames(stdcopy.Stdout, "a\nbb\n"), want: []string{"1 false", "2 false"}},
 		"an endless line":    {log: frames(stdcopy.Stdout, slices.Repeat([]string{piece}, 17)...), want: []string{"262144 true", "16384 true"}},
-		"a terminal":         {log: stamp + piece + piece + piece + "\r\n", tty: true, want: []string{"49153 false"}},
+		"a terminal":         {log: stamp + piece + stamp + piece + stamp + piece + "\r\n", tty: true, want: []string{"49153 false"}},
 		"a lost connection":  {log: whole[:len(whole)-1], want: []string{"3 false", "error"}},
 		"only a header":      {log: whole[:HeaderSize], want: []string{"error"}},
 		"the engine's error": {log: frames(stdcopy.Systemerr, "broken"), want: []string{"error"}},

@@ -153,6 +153,9 @@ func (s *search) open(ctx context.Context, n *state.Node) (io.ReadCloser, error)
 		Selectors: slices.Clone(s.subject.removed), Revisions: s.subject.revisions, Filter: s.filter.Filter,
 		Removed: len(s.subject.removed) > 0, CreatedAt: s.subject.createdAt, UntilNow: s.query.Follow,
 	}
+	if n.CreatedAt.After(request.CreatedAt) {
+		request.CreatedAt = n.CreatedAt
+	}
 	for _, t := range s.tasks[n.ID] {
 		request.Selectors = append(request.Selectors, tasklog.Selector{TaskID: t.ID})
 	}
@@ -242,19 +245,22 @@ func (s *search) relayedInputs(ctx context.Context, n *state.Node) (inputs []tas
 // addNodeGap completes a gap whose message starts with a verb.
 func (s *search) addNodeGap(n *state.Node, gap tasklog.Gap) {
 	gap.NodeID = n.ID
-	gap.Message = "node " + query.NodeName(s.view, n.ID) + " " + gap.Message
+	switch {
+	case gap.Reason != tasklog.NoLog:
+		gap.Message = "node " + query.NodeName(s.view, n.ID) + " " + gap.Message
+	case s.query.Stack == "":
+		gap.Reason = tasklog.Unreadable
+	}
 	s.addGap(gap)
 }
 
-// addGap keeps each message once, and of the losses that have a time only the latest for each reason.
+// addGap keeps each message once, and of the losses that have a time only the latest.
 func (s *search) addGap(gap tasklog.Gap) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := slices.IndexFunc(s.gaps, func(known tasklog.Gap) bool {
-		if known.Until.IsZero() || gap.Until.IsZero() {
-			return known.Message == gap.Message
-		}
-		return known.Reason == gap.Reason
+		bothHaveTimes := !known.Until.IsZero() && !gap.Until.IsZero()
+		return bothHaveTimes || known.Message == gap.Message
 	})
 	switch {
 	case i < 0:

@@ -111,6 +111,19 @@ func TestSearchNamesANodeThatWentDownInItsRange(t *testing.T) {
 	}
 }
 
+func TestAServiceWithoutALogFailsOnlyItsOwnSearch(t *testing.T) {
+	store, engines := world()
+	store.Put(&state.Stack{Name: "shop", Revision: 1})
+	noLog := searchingNode{gaps: []tasklog.Gap{{Reason: tasklog.NoLog, Message: "service web has none"}}}
+	l := New(Config{Store: store, Open: engines.open, Call: searchingNodes{"n1": noLog, "n2": noLog, "n3": {}}.call})
+	for want, q := range map[tasklog.Reason]tasklog.Query{tasklog.NoLog: {Stack: "shop"}, tasklog.Unreadable: {Service: "web"}} {
+		q.Grep = "."
+		if _, gaps := read(t, l, q); gaps != string(want)+": service web has none\n" {
+			t.Errorf("%+v: got %q", q, gaps)
+		}
+	}
+}
+
 func TestFollowContinuesWhereTheSearchEnded(t *testing.T) {
 	for _, written := range []int{3, overlap + 10} { // between the search and the request to follow
 		synctest.Test(t, func(t *testing.T) {

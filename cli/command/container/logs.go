@@ -100,20 +100,19 @@ func logs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlag
 	if !errdefs.IsNotFound(err) {
 		return err
 	}
-	notFound := fmt.Errorf("no such task or service: %s", ref)
 	if containers {
-		if notFound = containerLogs(ctx, s, api, l, ref, q); !errdefs.IsNotFound(notFound) {
-			return notFound
+		if err := containerLogs(ctx, s, api, l, ref, q); !errdefs.IsNotFound(err) {
+			return err
 		}
 	}
-	if !q.Searches() {
-		return notFound
+	switch {
+	case q.Searches():
+		q.Service = ref
+		return l.Print(ctx, s, api, q)
+	case containers:
+		return errdefs.ErrNotFound.WithMessage("no such service, task or container: " + ref + "; for a service that was removed, add --since 7d")
 	}
-	q.Service = ref
-	if err := l.Print(ctx, s, api, q); !errdefs.IsNotFound(err) {
-		return err
-	}
-	return notFound
+	return fmt.Errorf("no such task or service: %s", ref)
 }
 
 // HasTTY reports whether the container has a terminal, so that its log is not multiplexed.

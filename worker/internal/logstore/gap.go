@@ -12,7 +12,7 @@ import (
 	"shoal/internal/timeutil"
 )
 
-// The messages of gaps continue a sentence that the manager starts with the node's name.
+// Except for tasklog.NoLog, the messages of gaps continue a sentence that the manager starts with the node's name.
 const (
 	evictedMessage = "has removed earlier logs to stay within its log-max-size, or to free disk space"
 	offMessage     = "keeps no logs of removed tasks; set log-retention: 7d in its /etc/shoal/daemon.yaml and restart shoal"

@@ -118,6 +118,10 @@ func (s *Store) applySettings() error {
 	if readErr == nil {
 		readErr = json.Unmarshal(data, &before)
 	}
+	if readErr != nil { // the loss of this file must not delete the logs
+		saved, _ := filepath.Glob(filepath.Join(s.cfg.Dir, "*.log.zst")) // without a valid pattern there are none
+		before.IsOnByDefault = before.IsOnByDefault || len(saved) > 0
+	}
 	switch {
 	case s.cfg.Retention != nil:
 		s.retention = *s.cfg.Retention
@@ -156,10 +160,16 @@ func (s *Store) readDirectory() {
 		path := filepath.Join(s.cfg.Dir, file.Name())
 		found, err := readHeader(path)
 		isOwn := err == nil && found.fileName() == file.Name()
-		if isOwn && s.retention > 0 {
+		_, isIOError := errors.AsType[*fs.PathError](err) // which may pass
+		switch {
+		case s.retention > 0 && isOwn:
 			s.insert(found)
-		} else if err := os.Remove(path); err != nil {
-			s.cfg.Log.Warn("cannot remove a saved log", "error", err)
+		case s.retention > 0 && isIOError:
+			s.cfg.Log.Warn("cannot read a saved log", "error", err)
+		default:
+			if err := os.Remove(path); err != nil {
+				s.cfg.Log.Warn("cannot remove a saved log", "error", err)
+			}
 		}
 	}
 }

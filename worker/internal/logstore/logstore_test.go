@@ -160,6 +160,12 @@ func TestWhatIsNotSaved(t *testing.T) {
 	}
 }
 
+func TestALogDriverThatCannotBeReadIsNamed(t *testing.T) {
+	n := newNode(t, nil)
+	n.run("a", "web").openErr = errdefs.ErrNotImplemented
+	n.search("web", lastHour()).expect(t, "", tasklog.NoLog)
+}
+
 func TestDeleteLeavesOtherStacks(t *testing.T) {
 	n := newNode(t, nil)
 	n.run("a", "web", "shop")
@@ -191,6 +197,17 @@ func TestTruncatedFileYieldsItsReadableLines(t *testing.T) {
 			t.Errorf("%v of the file: %d lines, and the gaps %v", keep, len(got.texts), got.gaps)
 		}
 	}
+}
+
+func TestDamagedSettingsDeleteNoLogs(t *testing.T) {
+	n := newNode(t, nil)
+	n.run("a", "web", "kept")
+	n.remove("a")
+	if err := os.WriteFile(filepath.Join(n.cfg.Dir, stateFile), []byte("{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n.restart(nil)
+	n.search("web", lastHour()).expect(t, "kept", tasklog.NotSaved)
 }
 
 func TestUpgradedNodeKeepsLogsOnlyIfAsked(t *testing.T) {

@@ -164,6 +164,10 @@ func (s *search) liveLines(ctx context.Context, c *Container) logsearch.Lines {
 				s.savedLines(ctx, s.snapshot(isOwn))(yield)
 				return
 			}
+			if errdefs.IsNotImplemented(err) {
+				s.report(tasklog.NoLog, time.Time{}, "service "+c.Service+" has a log driver that cannot be read, such as none")
+				return
+			}
 			if errors.Is(err, dockerlog.ErrIdle) {
 				s.engineErr = err
 			}
