@@ -103,6 +103,9 @@ func Describe(v *state.View, a *state.Audit, changes []state.Change) {
 		describeService(v, a, p, name, changes)
 	case state.KindStack:
 		describeRevision(a, changes)
+	case state.KindNode:
+		describeNode(v, a, changes)
+		return
 	default:
 	}
 	if a.Topic != "" {

@@ -95,10 +95,17 @@ func (b *builder) addAudit(a *state.Audit) {
 		if isListedAsRevision := r != nil && r.CreatedAt.Equal(a.CreatedAt); isListedAsRevision {
 			continue
 		}
-		b.add(timeline.Entry{
+		e := timeline.Entry{
 			At: a.Time(), Kind: a.Topic, Stack: stack, Service: a.Service, Revision: a.Revision,
 			Author: a.Who, Commit: a.Commit, Text: a.Who + " " + a.Action,
-		})
+		}
+		if !b.wants(e) {
+			continue
+		}
+		b.append(e)
+		if stack == "" { // the change of a node is not repeated for each of its stacks
+			return
+		}
 	}
 }
 
