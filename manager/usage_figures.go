@@ -2,7 +2,6 @@ package manager
 
 import (
 	"net/http"
-	"net/url"
 	"time"
 
 	"shoal/api/usage"
@@ -23,7 +22,7 @@ func readFigures(nodes figures.Nodes, v *state.View, r *http.Request) (_ usage.F
 	values := r.URL.Query()
 	now := time.Now()
 	q := usage.Query{Stack: values.Get("stack"), Services: values["service"], Nodes: values["node"]}
-	q.Since, q.Until, err = parseRange(values, now)
+	q.Since, q.Until, err = timeutil.ParseRange(values, now)
 	if err != nil {
 		return usage.Figures{}, err
 	}
@@ -42,30 +41,9 @@ func readRequestLog(nodes figures.Nodes, v *state.View, r *http.Request) (_ usag
 	q := usage.LogQuery{
 		Stack: values.Get("stack"), Services: values["service"], Host: values.Get("host"), Status: values.Get("status"), ID: values.Get("id"),
 	}
-	q.Since, q.Until, err = parseRange(values, now)
+	q.Since, q.Until, err = timeutil.ParseRange(values, now)
 	if err != nil {
 		return usage.RequestLog{}, err
 	}
 	return nodes.RequestLog(r.Context(), v, q, now)
-}
-
-func parseRange(values url.Values, now time.Time) (since, until time.Time, err error) {
-	since, err = parseMoment(values, "since", now)
-	if err != nil {
-		return since, until, err
-	}
-	until, err = parseMoment(values, "until", now)
-	return since, until, err
-}
-
-func parseMoment(values url.Values, name string, now time.Time) (time.Time, error) {
-	text := values.Get(name)
-	if text == "" {
-		return time.Time{}, nil
-	}
-	moment, err := timeutil.ParseMoment(text, now.UTC())
-	if err != nil {
-		return moment, apierr.Invalid("invalid %s %.60q: %v", name, text, err)
-	}
-	return moment, nil
 }

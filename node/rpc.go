@@ -44,7 +44,7 @@ func (m *member) rpcs() authz.Handlers {
 		"POST " + assignment.RouteCheckPath:    wire.HandleJSON(m.worker.CheckRoutes),
 		"GET " + assignment.CertificatePath:    wire.HandleJSON(m.certificateValidity),
 		"POST " + tasklog.SearchPath:           wire.Handle(m.worker.SearchLogs),
-		"POST " + tasklog.DeletePath:           wire.Handle(m.worker.DeleteLogs),
+		"POST " + tasklog.DeletePath:           wire.HandleJSON(m.worker.DeleteLogs),
 		"POST " + volumerpc.Path:               m.serveVolumes,
 		"POST " + volume.DataPath:              m.serveVolumeData,
 		relay.Path + "/":                       m.engineDoor().ServeHTTP,

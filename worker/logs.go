@@ -61,15 +61,15 @@ func (w *Worker) SearchLogs(rw http.ResponseWriter, r *http.Request) error {
 }
 
 // DeleteLogs serves a tasklog.Deletion.
-func (w *Worker) DeleteLogs(_ http.ResponseWriter, r *http.Request) error {
+func (w *Worker) DeleteLogs(_ http.ResponseWriter, r *http.Request) (deleted tasklog.Deleted, err error) {
 	var deletion tasklog.Deletion
-	if err := json.NewDecoder(io.LimitReader(r.Body, maxLogRequest)).Decode(&deletion); err != nil || deletion.Stack == "" {
-		return apierr.Invalid("invalid deletion: it must name a stack")
+	if err := json.NewDecoder(io.LimitReader(r.Body, maxLogRequest)).Decode(&deletion); err != nil {
+		return deleted, apierr.Invalid("invalid deletion: %v", err)
 	}
-	if w.logs == nil {
-		return nil
+	if w.logs != nil {
+		deleted.Found, err = w.logs.Delete(r.Context(), deletion)
 	}
-	return w.logs.Delete(r.Context(), deletion.Stack)
+	return deleted, err
 }
 
 // logEngine implements logstore.Engine.

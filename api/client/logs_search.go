@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/containerd/errdefs"
 
@@ -40,7 +41,7 @@ func (c *Client) ReadLogs(ctx context.Context, q tasklog.Query, onLine func(task
 	case !end.Found && q.Stack != "":
 		return errEmptyStack(q.Stack)
 	case !end.Found:
-		return errdefs.ErrNotFound.WithMessage("no such service, and no saved log of one: " + q.Service)
+		return errdefs.ErrNotFound.WithMessage("no such service or task, and no saved log of one: " + q.Service)
 	}
 	return nil
 }
@@ -53,13 +54,16 @@ func errEmptyStack(name string) error {
 	return errdefs.ErrNotFound.WithMessage("nothing found in stack: " + name)
 }
 
-// DeleteLogs deletes the saved logs of a stack that is gone or being removed, and returns warnings about those that
-// may be left. They expire anyway.
-func (c *Client) DeleteLogs(ctx context.Context, stack string) (warnings []string) {
-	var deleted tasklog.Deleted
-	err := c.call(ctx, http.MethodDelete, tasklog.Path+params{"stack": stack}.encode(), nil, nil, &deleted)
-	if err != nil && !mayLackRoute(err) { // an older daemon has none
-		return []string{fmt.Sprintf("the saved logs of stack %s were not deleted: %v", stack, err)}
+// DeleteLogs deletes the saved logs of a stack that is gone or being removed. createdAt is its CreatedAt, which an
+// admin may leave out. Failures are warnings, because the logs expire anyway.
+func (c *Client) DeleteLogs(ctx context.Context, stack string, createdAt time.Time) (deleted tasklog.Deleted) {
+	query := params{"stack": stack}
+	if !createdAt.IsZero() {
+		query["created-at"] = createdAt.UTC().Format(time.RFC3339Nano)
 	}
-	return deleted.Warnings
+	err := c.call(ctx, http.MethodDelete, tasklog.Path+query.encode(), nil, nil, &deleted)
+	if err != nil && !mayLackRoute(err) { // an older daemon has none
+		deleted.Warnings = []string{fmt.Sprintf("the saved logs of stack %s were not deleted: %v", stack, err)}
+	}
+	return deleted
 }

@@ -157,6 +157,8 @@ type Stack struct {
 	FailureLogs *TaskLogs `json:",omitempty"`
 	// UsedBy has a sentence for each gate or fence of the stack that others need. Lists omit it.
 	UsedBy []string `json:",omitempty"`
+	// CreatedAt is zero for a stack that only has labels.
+	CreatedAt time.Time `json:",omitzero"`
 	// Author and Commit are those of Revision.
 	Author string `json:",omitempty"`
 	Commit Commit `json:",omitzero"`

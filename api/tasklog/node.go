@@ -19,6 +19,9 @@ type Search struct {
 	// Revisions and Containers narrow the selection unless they are empty. The main container's name is "".
 	Revisions  []uint64 `json:",omitempty"`
 	Containers []string `json:",omitempty"`
+	// So do a slot and the start of a task's ID.
+	Slot       int    `json:",omitempty"`
+	TaskPrefix string `json:",omitempty"`
 	Filter
 	// Removed means that the selectors also stand for tasks that the cluster no longer lists, which were created
 	// after CreatedAt. The node then reports from when it has kept all logs.
@@ -53,6 +56,10 @@ func (s Search) selectsContainer(source *Source) bool {
 	if len(s.Containers) > 0 && !slices.Contains(s.Containers, source.Container) {
 		return false
 	}
+	isOfOtherSlot := s.Slot != 0 && (source.Slot != s.Slot || source.RunOfID != "")
+	if isOfOtherSlot || !strings.HasPrefix(source.TaskID, s.TaskPrefix) {
+		return false
+	}
 	if len(s.Revisions) == 0 {
 		return true
 	}
@@ -77,10 +84,19 @@ func (s Selector) matches(source *Source) bool {
 // Deletion asks a node to delete the saved logs of a stack, and not to save those of its remaining containers.
 type Deletion struct {
 	Stack string
+	// StackCreatedAt spares the other stacks that had this name, unless it is zero.
+	StackCreatedAt time.Time `json:",omitzero"`
 }
 
-// Deleted is the response of DELETE /shoal/v1/logs.
+// Selects reports whether a log is to be deleted.
+func (d Deletion) Selects(source *Source) bool {
+	return d.Stack != "" && Selector{Stack: d.Stack, StackCreatedAt: d.StackCreatedAt, Runs: true}.matches(source)
+}
+
+// Deleted is the response of DELETE /shoal/v1/logs, and that of a node.
 type Deleted struct {
+	// Found means that there were saved logs.
+	Found bool `json:",omitempty"`
 	// Warnings name the nodes that may still have logs.
 	Warnings []string `json:",omitempty"`
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/apierr"
+	"shoal/internal/timeutil"
 )
 
 // Path is the route of a Query.
@@ -13,7 +14,8 @@ const Path = "/shoal/v1/logs"
 
 // Query selects the logs of a stack, a service or a task.
 type Query struct {
-	Stack, Service, Task string // exactly one
+	// Exactly one is set. Service may end in .SLOT or .SLOT.TASK, where TASK is the start of an ID.
+	Stack, Service, Task string
 	// Revision selects the tasks that ran this revision of Service; 0: all.
 	Revision uint64
 	// Container selects one container of each task: an init container, a sidecar, or "main".
@@ -90,12 +92,8 @@ func (q Query) Values() url.Values {
 func ParseQuery(values url.Values) (q Query, err error) {
 	q = Query{Stack: values.Get("stack"), Service: values.Get("service"), Task: values.Get("task"), Container: values.Get("container")}
 	q.Grep = values.Get("grep")
-	for key, at := range map[string]*time.Time{"since": &q.Since, "until": &q.Until} {
-		if text := values.Get(key); text != "" {
-			if *at, err = time.Parse(time.RFC3339Nano, text); err != nil {
-				return q, apierr.Invalid("invalid %s %.40q: use a time such as 2006-01-02T15:04:05Z", key, text)
-			}
-		}
+	if q.Since, q.Until, err = timeutil.ParseRange(values, time.Now()); err != nil {
+		return q, err
 	}
 	if text := values.Get("revision"); text != "" {
 		if q.Revision, err = strconv.ParseUint(text, 10, 64); err != nil {

@@ -4390,6 +4390,9 @@ components:
             type: string
           nullable: true
           type: array
+        CreatedAt:
+          format: date-time
+          type: string
         FailureLogs:
           $ref: '#/components/schemas/stackspec.TaskLogs'
         Message:
@@ -4990,6 +4993,8 @@ components:
       type: object
     tasklog.Deleted:
       properties:
+        Found:
+          type: boolean
         Warnings:
           items:
             type: string
@@ -7929,6 +7934,13 @@ paths:
           name: stack
           schema:
             type: string
+        - description: Its CreatedAt. Required unless an admin deletes the logs of
+            all stacks that had this name.
+          in: query
+          name: created-at
+          schema:
+            format: date-time
+            type: string
       responses:
         "200":
           content:
@@ -7957,7 +7969,7 @@ paths:
           name: stack
           schema:
             type: string
-        - description: Name or ID of a service.
+        - description: Name or ID of a service, optionally with .SLOT or .SLOT.TASK.
           in: query
           name: service
           schema:
@@ -7967,17 +7979,16 @@ paths:
           name: task
           schema:
             type: string
-        - description: Start of the range. Includes removed tasks.
+        - description: 'Start of the range: a time, or a duration such as 3d. Includes
+            removed tasks.'
           in: query
           name: since
           schema:
-            format: date-time
             type: string
         - description: End of the range.
           in: query
           name: until
           schema:
-            format: date-time
             type: string
         - description: A regular expression in Go's syntax. Includes removed tasks.
           in: query

@@ -69,6 +69,12 @@ func everyLineOnce(t *testing.T, via *lab.Host) {
 	if want := releases * 3 * linesPerRelease; len(lines) != want || len(unique) != want || !isInOrder {
 		t.Errorf("got %d lines, %d different ones, want %d; in order: %t", len(lines), len(unique), want, isInOrder)
 	}
+	firstTask := strings.Fields(lines[0])[1] // as logs_talk.1.TASK@NODE
+	for ref, want := range map[string]int{firstTask: 1, "logs_talk.2": releases} {
+		if got := harness.Shoal(t, via, "logs", "--grep", "^0000000001 ", ref); strings.Count(got, "0000000001 ") != want {
+			t.Errorf("want %d lines of %s, got:\n%s", want, ref, got)
+		}
+	}
 	lengths := map[int]int{}
 	for line := range strings.Lines(harness.Shoal(t, via, "logs", "--revision", "2", "--raw", "--tail", "2", "logs_talk") + "\n") {
 		lengths[len(line)]++
@@ -150,7 +156,10 @@ func savedLogsObeyRoles(t *testing.T, s *harness.Site) {
 	seesNothing(deployer)
 	harness.AwaitOutput(t, h1, "stack logs --grep dump logs", "rows of a dump")
 
-	harness.Shoal(t, h1, "stack", "rm", "--volumes", "logs")
+	deployer("stack rm --volumes logs")
+	harness.Contains(t, deployer("stack rm --volumes logs"), "only an admin")
+	harness.AwaitOutput(t, h1, "stack logs --grep dump logs", "rows of a dump") // of the earlier stack
+	harness.Contains(t, harness.Shoal(t, h1, "stack", "rm", "--volumes", "logs"), "Deleted the saved logs")
 	if out, code := harness.ExitCode(t, h1, "stack", "logs", "--since", "1h", "logs"); code != 1 || strings.Contains(out, " | ") {
 		t.Errorf("exit code %d after the deletion:\n%.500s", code, out)
 	}

@@ -33,7 +33,6 @@ func (e ReportedError) Error() string { return string(e) }
 func (r *Reader) Entries() iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		j := joiner{yield: func(e Entry) bool { return yield(r.withoutSeams(e), nil) }}
-		var entry Entry
 		for {
 			m, err := r.Next()
 			if err == nil && m.Stream == SystemError {
@@ -46,17 +45,8 @@ func (r *Reader) Entries() iter.Seq2[Entry, error] {
 				}
 				return
 			}
-			if at, err := time.Parse(time.RFC3339Nano, string(m.Stamp)); err == nil { // else it continues the last message
-				entry.Time = at
-				entry.Attrs = append(entry.Attrs[:0], m.Attrs...)
-			}
-			entry.Stderr = m.Stream == Stderr
-			for text := range bytes.Lines(m.Text) {
-				entry.Text = bytes.TrimSuffix(text, []byte("\n"))
-				entry.Partial = len(entry.Text) == len(text)
-				if !j.add(entry) {
-					return
-				}
+			if !j.addMessage(m) {
+				return
 			}
 		}
 	}
@@ -79,7 +69,24 @@ func (r *Reader) withoutSeams(e Entry) Entry {
 // joiner holds partial entries until their line ends. Its methods return false once yield has.
 type joiner struct {
 	yield   func(Entry) bool
+	last    Entry
 	pending Entry // none unless Partial
+}
+
+func (j *joiner) addMessage(m Message) bool {
+	if at, err := time.Parse(time.RFC3339Nano, string(m.Stamp)); err == nil { // else it continues the last message
+		j.last.Time = at
+		j.last.Attrs = append(j.last.Attrs[:0], m.Attrs...)
+	}
+	j.last.Stderr = m.Stream == Stderr
+	for text := range bytes.Lines(m.Text) {
+		j.last.Text = bytes.TrimSuffix(text, []byte("\n"))
+		j.last.Partial = len(j.last.Text) == len(text)
+		if !j.add(j.last) {
+			return false
+		}
+	}
+	return true
 }
 
 func (j *joiner) add(e Entry) bool {

@@ -33,10 +33,7 @@ func listHistory(v *state.View, r *http.Request) (timeline.Timeline, error) {
 
 func historyQuery(r *http.Request, now time.Time) (q timeline.Query, err error) {
 	q.Stack = r.FormValue("stack")
-	if q.Since, err = momentParam(r, "since", now); err != nil {
-		return q, err
-	}
-	if q.Until, err = momentParam(r, "until", now); err != nil {
+	if q.Since, q.Until, err = timeutil.ParseRange(r.URL.Query(), now); err != nil {
 		return q, err
 	}
 	if !q.Until.IsZero() && q.Until.Before(q.Since) {
@@ -52,19 +49,6 @@ func historyQuery(r *http.Request, now time.Time) (q timeline.Query, err error) 
 		err = apierr.Invalid("invalid value for limit: %d: must be at most %d", q.Limit, timeline.MaxLimit)
 	}
 	return q, err
-}
-
-// momentParam returns the zero time for a parameter that is left out.
-func momentParam(r *http.Request, name string, now time.Time) (time.Time, error) {
-	text := r.FormValue(name)
-	if text == "" {
-		return time.Time{}, nil
-	}
-	at, err := timeutil.ParseMoment(text, now.UTC())
-	if err != nil {
-		return at, apierr.Invalid("invalid value for %s: %q: %v", name, text, err)
-	}
-	return at, nil
 }
 
 func checkCommit(c stackspec.Commit) error {

@@ -32,7 +32,9 @@ type selection struct {
 	stack, serviceID, taskID string
 	rights                   *access.Rights // of the caller, who may not see all services of the stack
 	revisions                []uint64       // of the service; empty: all
-	tty                      bool           // the answer is not framed
+	slot                     int            // 0: all
+	taskPrefix               string
+	tty                      bool // the answer is not framed
 }
 
 func (s selection) tasks(v *state.View) iter.Seq[*state.Task] {
@@ -42,8 +44,9 @@ func (s selection) tasks(v *state.View) iter.Seq[*state.Task] {
 		}
 		for _, id := range s.serviceIDs(v) {
 			for t := range v.TasksOfService(id) {
-				isSelected := len(s.revisions) == 0 || slices.Contains(s.revisions, t.Revision)
-				if isSelected && !yield(t) {
+				hasRevision := len(s.revisions) == 0 || slices.Contains(s.revisions, t.Revision)
+				hasName := (s.slot == 0 || t.Slot == s.slot) && strings.HasPrefix(t.ID, s.taskPrefix)
+				if hasRevision && hasName && !yield(t) {
 					return
 				}
 			}

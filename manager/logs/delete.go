@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"shoal/api/tasklog"
 	"shoal/internal/apierr"
@@ -20,33 +21,57 @@ import (
 
 // Delete answers DELETE /shoal/v1/logs, which deletes the saved logs of a stack that is gone or being removed.
 func (l *Logs) Delete(w http.ResponseWriter, r *http.Request) {
-	stack := r.URL.Query().Get("stack")
-	if err := l.checkDeletion(r.Context(), stack); err != nil {
+	deletion, err := l.parseDeletion(r)
+	if err != nil {
 		httperr.Write(w, err)
 		return
 	}
+	caller := authz.CallerOf(r.Context())
+	if (resolver{rights: caller.Rights}).isAdmin() {
+		deletion.StackCreatedAt = time.Time{} // an admin reads the logs of earlier stacks under this name too
+	} else if deletion.StackCreatedAt.IsZero() {
+		wire.WriteJSON(w, tasklog.Deleted{Warnings: []string{"only an admin can delete the saved logs of a stack that was removed earlier, or that has no revisions"}})
+		return
+	}
+	l.Log.Info("deleting saved logs", "component", "audit", "who", caller.String(), "stack", deletion.Stack)
+	wire.WriteJSON(w, l.deleteOnNodes(r.Context(), deletion))
+}
+
+func (l *Logs) deleteOnNodes(ctx context.Context, deletion tasklog.Deletion) (deleted tasklog.Deleted) {
+	const maxResponseBytes = 1 << 10
 	v := l.Store.View()
 	nodes := noderpc.Fanout[*state.Node]{Nodes: slices.Collect(v.Nodes()), Down: binding.Down, Timeout: dockerlog.IdleTime}
-	replies := noderpc.Each(r.Context(), nodes, func(ctx context.Context, n *state.Node) (struct{}, error) {
-		return struct{}{}, noderpc.Send(ctx, l.Call, noderpc.Post(n.ID, tasklog.DeletePath, tasklog.Deletion{Stack: stack}))
+	replies := noderpc.Each(ctx, nodes, func(ctx context.Context, n *state.Node) (tasklog.Deleted, error) {
+		return noderpc.Call[tasklog.Deleted](ctx, l.Call, noderpc.Post(n.ID, tasklog.DeletePath, deletion), maxResponseBytes)
 	})
-	var deleted tasklog.Deleted
 	for i, reply := range replies {
+		deleted.Found = deleted.Found || reply.Value.Found
 		if reply.Err != nil && !noderpc.IsUnsupported(reply.Err) {
-			warning := fmt.Sprintf("node %s keeps the saved logs of stack %s until they expire: %v", query.NodeName(v, nodes.Nodes[i].ID), stack, reply.Err)
+			warning := fmt.Sprintf("node %s keeps its saved logs of stack %s until they expire, or an admin repeats this command: %v",
+				query.NodeName(v, nodes.Nodes[i].ID), deletion.Stack, reply.Err)
 			deleted.Warnings = append(deleted.Warnings, warning)
 		}
 	}
-	wire.WriteJSON(w, deleted)
+	return deleted
 }
 
-func (l *Logs) checkDeletion(ctx context.Context, stack string) error {
-	if stack == "" {
-		return apierr.Invalid("specify the stack whose logs are to be deleted")
+func (l *Logs) parseDeletion(r *http.Request) (d tasklog.Deletion, err error) {
+	d.Stack = r.FormValue("stack")
+	if d.Stack == "" {
+		return d, apierr.Invalid("specify the stack whose logs are to be deleted")
 	}
-	if rights := authz.CallerOf(ctx).Rights; rights != nil && !rights.CanDeploy(stack) {
-		return apierr.Denied("deleting the logs of stack %s requires the role deployer for it", stack)
+	if text := r.FormValue("created-at"); text != "" {
+		if d.StackCreatedAt, err = time.Parse(time.RFC3339Nano, text); err != nil {
+			return d, apierr.Invalid("invalid created-at %.60q: use the CreatedAt of the stack", text)
+		}
 	}
+	if rights := authz.CallerOf(r.Context()).Rights; rights != nil && !rights.CanDeploy(d.Stack) {
+		return d, apierr.Denied("deleting the logs of stack %s requires the role deployer for it", d.Stack)
+	}
+	return d, l.awaitRemoval(r.Context(), d.Stack)
+}
+
+func (l *Logs) awaitRemoval(ctx context.Context, stack string) error {
 	wait, cancel := context.WithTimeout(ctx, 4*patience) // a follower may not have heard of the removal yet
 	defer cancel()
 	for {

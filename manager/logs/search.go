@@ -23,6 +23,7 @@ import (
 	"shoal/internal/taskstate"
 	"shoal/manager/authz"
 	"shoal/manager/binding"
+	"shoal/manager/internal/rules/audit"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -77,9 +78,11 @@ func (l *Logs) newSearch(r *http.Request) (*search, error) {
 		return nil, err
 	}
 	s.view = l.Store.View()
-	s.found = !s.subject.isGone
+	s.found = !s.subject.isGone && s.subject.taskPrefix == ""
+	s.reportRemovedNodes()
 	s.query.Follow = q.Follow && !s.filter.IsPast(time.Now())
 	for t := range s.subject.tasks(s.view) {
+		s.found = true
 		switch {
 		case t.NodeID == "" && q.Task != "" && !q.Follow:
 			s.addGap(tasklog.Gap{Reason: tasklog.Unreadable, Message: fmt.Sprintf("task %s has not been scheduled", t.ID)})
@@ -136,6 +139,18 @@ func (s *search) sendHistory(ctx context.Context) error {
 	return nil
 }
 
+// reportRemovedNodes reports those that may have had selected lines.
+func (s *search) reportRemovedNodes() {
+	if len(s.subject.removed) == 0 {
+		return
+	}
+	for name, at := range audit.NodeRemovals(s.view) {
+		if at.After(s.filter.Since) && at.After(s.subject.createdAt) {
+			s.addGap(tasklog.Gap{Reason: tasklog.NotSaved, Until: at, Message: "node " + name + " was removed, and its logs with it"})
+		}
+	}
+}
+
 // concerns reports whether a node may have selected lines.
 func (s *search) concerns(n *state.Node) bool {
 	if len(s.tasks[n.ID]) > 0 {
@@ -150,7 +165,8 @@ func (s *search) open(ctx context.Context, n *state.Node) (io.ReadCloser, error)
 		return nil, errdefs.ErrNotFound
 	}
 	request := tasklog.Search{
-		Selectors: slices.Clone(s.subject.removed), Revisions: s.subject.revisions, Filter: s.filter.Filter,
+		Selectors: slices.Clone(s.subject.removed), Filter: s.filter.Filter,
+		Revisions: s.subject.revisions, Slot: s.subject.slot, TaskPrefix: s.subject.taskPrefix,
 		Removed: len(s.subject.removed) > 0, CreatedAt: s.subject.createdAt, UntilNow: s.query.Follow,
 	}
 	if n.CreatedAt.After(request.CreatedAt) {

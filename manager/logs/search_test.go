@@ -124,6 +124,15 @@ func TestAServiceWithoutALogFailsOnlyItsOwnSearch(t *testing.T) {
 	}
 }
 
+func TestSearchSaysThatANodeWasRemoved(t *testing.T) {
+	store, engines := world()
+	store.Put(&state.Audit{ID: "1", Call: "DELETE /nodes/h9", At: secondOfLog(5).AddDate(100, 0, 0)})
+	l := New(Config{Store: store, Open: engines.open, Call: searchingNodes{"n1": {}, "n2": {}, "n3": {}}.call})
+	if _, gaps := read(t, l, tasklog.Query{Service: "web", Filter: tasklog.Filter{Grep: "."}}); !strings.Contains(gaps, "2126-11-26T00:00:05Z: node h9 was removed") {
+		t.Errorf("got %q", gaps)
+	}
+}
+
 func TestFollowContinuesWhereTheSearchEnded(t *testing.T) {
 	for _, written := range []int{3, overlap + 10} { // between the search and the request to follow
 		synctest.Test(t, func(t *testing.T) {

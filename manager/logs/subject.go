@@ -3,6 +3,8 @@ package logs
 import (
 	"iter"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -48,6 +50,20 @@ func (r resolver) resolve(q tasklog.Query) (subject, error) {
 	case q.Stack != "":
 		return r.stack(q)
 	}
+	name, task, hasSlot := strings.Cut(q.Service, ".")
+	slotText, taskPrefix, _ := strings.Cut(task, ".")
+	slot, _ := strconv.Atoi(slotText) // a global service has the ID of a node there
+	if hasSlot && slot <= 0 && taskPrefix == "" {
+		return subject{}, apierr.NotFound("service", q.Service)
+	}
+	q.Service = name
+	found, err := r.service(q)
+	found.slot = max(slot, 0)
+	found.taskPrefix = taskPrefix
+	return found, err
+}
+
+func (r resolver) service(q tasklog.Query) (subject, error) {
 	s, err := query.FindService(r.v, q.Service)
 	if errdefs.IsNotFound(err) && q.Searches() {
 		gone := subject{removed: r.formerServices(q.Service, r.v.Stacks()), isGone: true}

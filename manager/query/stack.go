@@ -37,6 +37,7 @@ func PresentStack(v *state.View, name string, now time.Time) *stackspec.Stack {
 	switch s := v.Stack(name); {
 	case s != nil:
 		out.Revision, out.Phase, out.Message, out.UpdatedAt = s.Revision, s.Phase, s.Message, s.UpdatedAt
+		out.CreatedAt = s.CreatedAt
 		if r := v.StackRevision(name, s.Revision); r != nil {
 			out.Author = r.Author
 			out.Commit = r.Commit

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"shoal/api/runspec"
+	"shoal/api/stackspec"
 	"shoal/api/tasklog"
 	"shoal/worker/engine"
 )
@@ -38,7 +39,9 @@ func declinesSaving(labels map[string]string) bool {
 // LogSource describes the log of a container. ok is false unless it is of a task, and can have a log.
 func LogSource(c engine.Summary) (source tasklog.Source, isExempt, ok bool) {
 	var record logRecord
-	_ = json.Unmarshal([]byte(c.Labels[logLabel]), &record) // earlier versions did not set it
+	if json.Unmarshal([]byte(c.Labels[logLabel]), &record) != nil { // earlier versions did not set it
+		record.Stack = c.Labels[stackspec.Label]
+	}
 	source = tasklog.Source{
 		ID: c.ID, NodeID: c.Labels[swarmLabels+"node.id"], TaskID: c.Labels[TaskLabel],
 		ServiceID: c.Labels[swarmLabels+"service.id"], Service: c.Labels[swarmLabels+"service.name"],

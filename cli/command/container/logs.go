@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"regexp"
+	"strings"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -77,7 +79,7 @@ func LogsCommand(s *command.Shell) *command.Command {
 	}
 }
 
-// logs shows what ref says: a service first, then a task, then a container, and last a service that was removed.
+// logs shows what ref says: a service first, then a task, then a container.
 func logs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, ref string, containers bool) error {
 	l.ShowStdout, l.ShowStderr = true, true
 	q, err := l.Query()
@@ -100,17 +102,38 @@ func logs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlag
 	if !errdefs.IsNotFound(err) {
 		return err
 	}
+	return otherLogs(ctx, s, api, l, ref, containers)
+}
+
+var slotName = regexp.MustCompile(`^[^.]+\.\d+$`)
+
+// otherLogs tries a slot with its earlier tasks, a container, and last what only saved logs or the prefixes of lines name.
+func otherLogs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, ref string, containers bool) error {
+	q, err := l.Query()
+	if err != nil {
+		return err
+	}
+	byName := q
+	byName.Service, _, _ = strings.Cut(ref, "@")
+	if q.Searches() && slotName.MatchString(ref) {
+		asContainer := *l
+		asContainer.Raw = l.Raw || containers
+		if err := asContainer.Print(ctx, s, api, byName); !errdefs.IsNotFound(err) {
+			return err
+		}
+	}
 	if containers {
 		if err := containerLogs(ctx, s, api, l, ref, q); !errdefs.IsNotFound(err) {
 			return err
 		}
 	}
-	switch {
-	case q.Searches():
-		q.Service = ref
-		return l.Print(ctx, s, api, q)
-	case containers:
-		return errdefs.ErrNotFound.WithMessage("no such service, task or container: " + ref + "; for a service that was removed, add --since 7d")
+	if hasTaskID := strings.Count(byName.Service, ".") == 2; hasTaskID || q.Searches() {
+		if err := l.Print(ctx, s, api, byName); q.Searches() || !errdefs.IsNotFound(err) {
+			return err
+		}
+	}
+	if containers {
+		return errdefs.ErrNotFound.WithMessage("no such service, task or container: " + ref + "; for one that was removed, add --since 7d")
 	}
 	return fmt.Errorf("no such task or service: %s", ref)
 }

@@ -107,7 +107,14 @@ func startRemoval(ctx context.Context, s *command.Shell, api *client.Client, nam
 	}
 	isRemoved := err == nil || errdefs.IsNotFound(err)
 	if o.volumes && isRemoved && !o.dryRun {
-		s.Warn(api.DeleteLogs(ctx, name))
+		deleted := api.DeleteLogs(ctx, name, had.CreatedAt)
+		s.Warn(deleted.Warnings)
+		if deleted.Found {
+			defer fmt.Fprintln(s.Out, "Deleted the saved logs of stack", name)
+		}
+		if deleted.Found && err != nil { // they were all that was left
+			return nil, nil
+		}
 	}
 	if errdefs.IsNotFound(err) {
 		fmt.Fprintln(s.Err, "Nothing found in stack:", name)

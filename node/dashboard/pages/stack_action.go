@@ -102,10 +102,14 @@ func removeStack(ctx context.Context, r request) (outcome, error) {
 	if r.FormValue("volumes") == "" {
 		return removing, r.Client.RemoveStack(ctx, r.name())
 	}
+	stack, err := r.Client.InspectStack(ctx, r.name())
+	if err != nil {
+		return removing, err
+	}
 	if err := r.Client.RemoveStackWithVolumes(ctx, r.name()); err != nil {
 		return removing, err
 	}
-	removing.Warnings = r.Client.DeleteLogs(ctx, r.name())
+	removing.Warnings = r.Client.DeleteLogs(ctx, r.name(), stack.CreatedAt).Warnings
 	return removing, nil
 }
 

@@ -190,7 +190,7 @@ func (s *Store) Run(ctx context.Context) error {
 }
 
 // Delete removes the saved logs of a stack, and keeps those of its remaining containers from being saved.
-func (s *Store) Delete(ctx context.Context, stack string) error {
+func (s *Store) Delete(ctx context.Context, d tasklog.Deletion) (found bool, _ error) {
 	s.load()
 	sources, err := s.cfg.Engine.Sources(ctx)
 	s.mu.Lock()
@@ -198,9 +198,11 @@ func (s *Store) Delete(ctx context.Context, stack string) error {
 	if err == nil {
 		deleted := map[string]bool{}
 		for _, source := range sources {
-			deleted[source.ID] = source.Stack == stack || s.deleted[source.ID]
+			deleted[source.ID] = d.Selects(&source) || s.deleted[source.ID]
 		}
 		s.deleted = deleted
 	}
-	return errors.Join(err, s.removeIf(func(g *segment) bool { return g.Source.Stack == stack }))
+	before := len(s.segments)
+	err = errors.Join(err, s.removeIf(func(g *segment) bool { return d.Selects(&g.Source) }))
+	return len(s.segments) < before, err
 }

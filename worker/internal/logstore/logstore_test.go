@@ -149,7 +149,7 @@ func TestWhatIsNotSaved(t *testing.T) {
 		"rotated":         {func(_ *node, c *fakeContainer) { c.IsRotated = true }, "one", []tasklog.Reason{tasklog.Rotated}},
 		"low disk":        {func(n *node, _ *fakeContainer) { n.free = 0 }, "", []tasklog.Reason{tasklog.Evicted}},
 		"failed write":    {func(n *node, _ *fakeContainer) { _ = os.RemoveAll(n.cfg.Dir) }, "", []tasklog.Reason{tasklog.NotSaved}},
-		"deleted stack":   {change: func(n *node, _ *fakeContainer) { _ = n.Delete(t.Context(), "shop") }},
+		"deleted stack":   {change: func(n *node, _ *fakeContainer) { _, _ = n.Delete(t.Context(), tasklog.Deletion{Stack: "shop"}) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t, nil)
@@ -168,15 +168,18 @@ func TestALogDriverThatCannotBeReadIsNamed(t *testing.T) {
 
 func TestDeleteLeavesOtherStacks(t *testing.T) {
 	n := newNode(t, nil)
-	n.run("a", "web", "shop")
+	createdAt := time.Now()
+	n.run("earlier", "web", "earlier")
+	n.run("a", "web", "shop").StackCreatedAt = createdAt
 	n.run("b", "blog", "blog").Stack = "blog"
+	n.remove("earlier")
 	n.remove("a")
-	if err := n.Delete(t.Context(), "shop"); err != nil {
-		t.Fatal(err)
+	if found, err := n.Delete(t.Context(), tasklog.Deletion{Stack: "shop", StackCreatedAt: createdAt}); !found || err != nil {
+		t.Fatal(found, err)
 	}
 	n.remove("b")
 	n.restart(nil)
-	n.search("web", lastHour()).expect(t, "")
+	n.search("web", lastHour()).expect(t, "earlier")
 	n.search("blog", lastHour()).expect(t, "blog")
 }
 

@@ -71,7 +71,7 @@ func read(root string, files []string) (_ stackspec.Commit, err error) {
 	if err != nil {
 		return stackspec.Commit{}, err
 	}
-	defer storage.Close()
+	defer storage.Close() //nolint:errcheck // nothing was written
 	head, err := storer.ResolveReference(storage, plumbing.HEAD)
 	if errors.Is(err, plumbing.ErrReferenceNotFound) { // there is no commit yet
 		return stackspec.Commit{}, nil
