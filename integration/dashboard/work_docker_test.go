@@ -207,7 +207,7 @@ func (s *scenario) backUpAndRestore() {
 	s.awaitText("#operations tbody tr:first-child", "(?s)^restore.*succeeded")
 	harness.AwaitOutput(s.t, s.manager, "exec shop_db cat /data/rows", "kept")
 	s.open("/")
-	s.awaitText("#application-shop", `(?s)http://shop.test.*Revision 2.*\\d\\s+(just now|\\d+m ago)`)
+	s.awaitText("#application-shop", `(?s)http://shop.test.*Revision 2.*\d\s+(just now|\d+m ago)`)
 	s.checkLayout("overview")
 }
 
