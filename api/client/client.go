@@ -263,7 +263,7 @@ func responseError(resp *http.Response) error {
 	err := fmt.Errorf("Error response from daemon: %w", httperr.Parse(resp.StatusCode, body)) //nolint:staticcheck // Docker's wording
 	// The daemon's handlers respond with JSON, and its router with text.
 	if resp.StatusCode == http.StatusNotFound && !json.Valid(body) {
-		return fmt.Errorf("%w: if the daemon is older than this client, upgrade or restart it", err)
+		return fmt.Errorf("%w: if the daemon or the leader is older than this client, upgrade or restart it", err)
 	}
 	return err
 }

@@ -60,7 +60,7 @@ func logs(s *command.Shell) *command.Command {
 func runLogs(ctx context.Context, s *command.Shell, api *client.Client, template string, q usage.LogQuery) error {
 	log, err := api.RequestLog(ctx, q)
 	if err != nil {
-		return command.NeedsUpgrade(err, "route logs")
+		return err
 	}
 	s.Report(log)
 	if err := figures.WriteRequests(s.Out, template, log.Requests); err != nil {

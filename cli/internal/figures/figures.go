@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/containerd/errdefs"
-
 	"shoal/api/client"
 	"shoal/api/usage"
 	"shoal/cli/command"
@@ -37,11 +35,6 @@ func AddSince(f *command.Flags, since *time.Time, help string) {
 // Fetch returns the figures, and says on standard error what they lack.
 func Fetch(ctx context.Context, s *command.Shell, api *client.Client, q usage.Query) (usage.Figures, error) {
 	f, err := api.Figures(ctx, q)
-	if errdefs.IsNotFound(err) { // the route, or an object that the query names
-		if _, routeErr := api.Figures(ctx, usage.Query{}); errdefs.IsNotFound(routeErr) {
-			return f, command.NeedsUpgrade(err, "--since")
-		}
-	}
 	if err != nil {
 		return f, err
 	}
