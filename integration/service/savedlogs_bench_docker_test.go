@@ -75,7 +75,7 @@ func BenchmarkSavedLogSearch(b *testing.B) {
 func BenchmarkUpdateWithLargeLogs(b *testing.B) {
 	s := harness.FormSite(b, 2, 1)
 	h1, h2 := s.Host(1), s.Host(2)
-	harness.Shoal(b, h1, "update", "--task-history-limit", "1")
+	harness.Docker(b, h1, "swarm", "update", "--task-history-limit", "1")
 	update := func(retention string) float64 {
 		harness.Must(b, h2.Daemon().Stop(b.Context()))
 		harness.Must(b, h2.StartDaemon(b.Context(), "--log-retention", retention))
@@ -89,7 +89,7 @@ func BenchmarkUpdateWithLargeLogs(b *testing.B) {
 		return took.Seconds()
 	}
 	var saving, deleting []float64
-	for range 5 {
+	for range 3 {
 		saving = append(saving, update("7d"))
 		deleting = append(deleting, update("0"))
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 )
 
 // BenchmarkSearch finds one line in 200 MB of saved access logs, and compares the speed with that of zstdgrep.
+// That starts processes for each file, so one pipe of zstdcat and grep is measured too.
 func BenchmarkSearch(b *testing.B) {
 	if _, err := exec.LookPath("zstdgrep"); err != nil {
 		b.Skip("needs zstdgrep")
@@ -37,7 +39,7 @@ func BenchmarkSearch(b *testing.B) {
 			if plain, ignoresCase := strings.CutPrefix(pattern, "(?i)"); ignoresCase {
 				args = []string{"-i", plain}
 			}
-			var own, baseline time.Duration
+			var own, baseline, piped time.Duration
 			for b.Loop() {
 				start := time.Now()
 				found := n.search("web", tasklog.Filter{Since: start.Add(-time.Hour), Grep: pattern})
@@ -45,11 +47,18 @@ func BenchmarkSearch(b *testing.B) {
 				start = time.Now()
 				out, _ := exec.CommandContext(b.Context(), "zstdgrep", append(args, paths...)...).Output() // it fails for files without a match
 				baseline += time.Since(start)
+				start = time.Now()
+				script := `option=$1 pattern=$2; shift 2; zstdcat "$@" | grep "$option" "$pattern"`
+				if err := exec.CommandContext(b.Context(), "sh", slices.Concat([]string{"-c", script, "sh"}, args, paths)...).Run(); err != nil {
+					b.Fatal(err)
+				}
+				piped += time.Since(start)
 				if len(found.texts) != 1 || strings.Count(string(out), "\n") != 1 {
 					b.Fatalf("found %q, and zstdgrep %q", found.texts, out)
 				}
 			}
 			b.ReportMetric(baseline.Seconds()/own.Seconds(), "speed/zstdgrep")
+			b.ReportMetric(piped.Seconds()/own.Seconds(), "speed/pipe")
 		})
 	}
 }
