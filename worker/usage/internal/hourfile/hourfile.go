@@ -18,7 +18,7 @@ const (
 	nameLayout    = "2006-01-02T15" // in UTC
 	temporaryName = "rewrite.tmp"
 	batchMark     = '#' // begins a line with the ID of the batch that precedes it
-	formMark      = '=' // begins the first line of a file that was rewritten
+	formMark      = '=' // begins the first checked line of a file that was rewritten
 	// keptBatches is how many IDs a rewrite keeps. Only the last batch of each proxy process can come again.
 	keptBatches = 16
 )
@@ -66,12 +66,16 @@ func (d *Dir) HoursExceptNewest(n int, now time.Time) []time.Time {
 
 // Append adds lines to the file of the hour that contains at. HasBatch then finds batchID, unless that is empty.
 func (d *Dir) Append(at time.Time, lines Lines, batchID string) error {
-	content := append(Lines("\n"), lines...) // ends the line of a write that was cut short
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	content := Lines("\n") // ends the line of a write that was cut short
+	if d.sizeOf(at) == 0 {
+		content = Lines(formatLine)
+	}
+	content = append(content, lines...)
 	if batchID != "" {
 		content.Add(append([]byte{batchMark}, batchID...))
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	if d.bytes+int64(len(content)) > d.maxBytes {
 		if err := d.evictLocked(d.maxBytes - int64(len(content))); err != nil {
 			return err
@@ -241,6 +245,7 @@ func writeConverted(path string, old File, form string, convert Converter) error
 		line.Add(text)
 		_, _ = out.Write(line) // Flush returns the error
 	}
+	_, _ = out.WriteString(formatLine) // Flush returns the error
 	write(append([]byte{formMark}, form...))
 	convert(old, write)
 	for _, id := range old.lastBatches() {

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	sumBytes     = 8 // in hex, and followed by a space
+	formatLine   = "shoal-hour/1\n" // begins a file
+	sumBytes     = 8                // in hex, and followed by a space
 	maxLineBytes = 64 << 10
 )
 
@@ -48,6 +49,7 @@ func scan(r io.Reader, visit func(text []byte) bool) (isDamaged bool, _ error) {
 		text, isIntact := verify(line)
 		switch {
 		case len(line) == 1: // between two writes
+		case string(line) == formatLine:
 		case !isIntact:
 			isDamaged = true
 		case !visit(text):
