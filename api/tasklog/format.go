@@ -10,7 +10,7 @@ import (
 	"iter"
 	"time"
 
-	"shoal/internal/limit"
+	"shoal/internal/dockerlog"
 )
 
 // A response is a sequence of lines. An empty one keeps the connection open, one that starts with "{" is a Record,
@@ -25,7 +25,7 @@ const (
 	// TextOffset is where the text starts in a log line.
 	TextOffset = len(TimeLayout + " stdout F ")
 	// MaxLine is the greatest length of an encoded line.
-	MaxLine = limit.LogMessage + 1<<10
+	MaxLine = dockerlog.MaxMessage + 1<<10
 )
 
 // Record has one of its fields.

@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-
-	"shoal/internal/limit"
 )
 
 // Streams of a framed log, as Docker numbers them.
@@ -22,6 +20,8 @@ const (
 const (
 	// HeaderSize is the length of the header of a frame.
 	HeaderSize = 8
+	// MaxMessage is far above what engines put into a frame: they cut lines at 16 KiB.
+	MaxMessage = 1 << 20
 	// ReadSize holds many lines, and one that is cut.
 	ReadSize = 32 << 10
 	// StampSize is the length of a time as engines write it, to the nanosecond.
@@ -64,7 +64,7 @@ func (r *Reader) Next() (m Message, err error) {
 		return m, err
 	}
 	size := binary.BigEndian.Uint32(header[4:])
-	if m.Stream = header[0]; m.Stream > SystemError || size > limit.LogMessage {
+	if m.Stream = header[0]; m.Stream > SystemError || size > MaxMessage {
 		return m, fmt.Errorf("invalid log frame: stream %d, %d bytes", m.Stream, size)
 	}
 	_, _ = r.in.Discard(HeaderSize) // they are there

@@ -8,7 +8,11 @@
 // whatever happens on the network.
 package limit
 
-import "time"
+import (
+	"time"
+
+	"shoal/internal/dockerlog"
+)
 
 // Connections to the cluster's port.
 const (
@@ -77,7 +81,7 @@ const (
 	// StalledTime is how long a reader of events may take nothing.
 	StalledTime = 30 * time.Second
 	// LogMessage is far above what engines put into one: they cut lines at 16 KiB.
-	LogMessage = 1 << 20
+	LogMessage = dockerlog.MaxMessage
 	// SessionLine is the longest line of a worker to its manager.
 	SessionLine = 16 << 20
 )
