@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,6 +59,14 @@ func TestRouteLogs(t *testing.T) {
 
 func TestFiguresOfAnOlderCluster(t *testing.T) {
 	f := newCluster(t)
-	f.expectOnce(t, "route logs", 1, "this cluster does not support route logs")
-	f.expectOnce(t, "service top --since 1d web", 1, "this cluster does not support --since")
+	f.streams = func(w http.ResponseWriter, r *http.Request, path string) bool {
+		isUnknown := strings.HasPrefix(path, "/shoal/v1/usage/")
+		if isUnknown {
+			http.NotFound(w, r) // as the router of a daemon responds
+		}
+		return isUnknown
+	}
+	const advice = "older than this client, upgrade or restart it"
+	f.expectOnce(t, "route logs", 1, advice)
+	f.expectOnce(t, "service top --since 1d web", 1, advice)
 }
