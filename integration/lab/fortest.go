@@ -22,6 +22,10 @@ func ForTest(t testing.TB, cfg Config) *Lab {
 	if cfg.PerHost == nil {
 		cfg.PerHost = []HostConfig{{Engine: os.Getenv("SHOAL_LAB_ENGINE")}}
 	}
+	// The commands in hosts inherit the environment, and must not reach the developer's own cluster.
+	if err := errors.Join(os.Unsetenv("SHOAL_HOST"), os.Unsetenv("SHOAL_TOKEN")); err != nil {
+		t.Fatal(err)
+	}
 	cfg.Name = cmp.Or(cfg.Name, t.Name())
 	budget.ReserveHosts(t, cfg.Hosts)
 	l, err := New(t.Context(), cfg)
