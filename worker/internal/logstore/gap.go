@@ -61,6 +61,9 @@ func (s *search) reportMarker(g *segment) {
 // reportRetention reports the times of which the node has no markers either.
 func (s *search) reportRetention() {
 	expiry := s.expiry(time.Now())
+	if s.unmarkedUntil.After(expiry) && s.request.CreatedAt.Before(s.unmarkedUntil) {
+		s.reportLoss(tasklog.NotSaved, s.unmarkedUntil, "has lost logs while its disk was full or could not be written")
+	}
 	switch {
 	case s.retention == 0:
 		if s.request.CreatedAt.Before(s.since) {

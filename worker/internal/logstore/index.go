@@ -43,8 +43,8 @@ func (s *Store) removeIf(isRemoved func(*segment) bool) (err error) {
 	return err
 }
 
-// mark records that lines of a service are missing. It keeps only the latest marker for each reason, and keeps it
-// in memory alone if the disk is full or logs are not kept. The caller holds s.mu.
+// mark records that lines of a service are missing. It keeps only the latest marker for each reason. If logs are not
+// kept, that is in memory alone, and on a full disk only its time outlasts the daemon. The caller holds s.mu.
 func (s *Store) mark(marker segment) {
 	isSameKind := func(g *segment) bool {
 		return g.Lost == marker.Lost && g.Source.ServiceID == marker.Source.ServiceID
@@ -58,7 +58,9 @@ func (s *Store) mark(marker segment) {
 	s.insert(&marker)
 	if s.retention > 0 {
 		data, encodeErr := marker.encode(nil)
-		err = errors.Join(err, encodeErr, durable.Write(s.path(&marker), data))
+		if writeErr := errors.Join(encodeErr, durable.Write(s.path(&marker), data)); writeErr != nil {
+			err = errors.Join(err, writeErr, s.unmarked().Advance(marker.End))
+		}
 	}
 	if err != nil {
 		s.cfg.Log.Debug("cannot record a gap in saved logs", "error", err)

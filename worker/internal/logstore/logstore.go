@@ -32,6 +32,8 @@ const (
 	// trimPeriod is how soon saved logs yield to other users of a disk that fills up.
 	trimPeriod = time.Minute
 	stateFile  = "state.json"
+	// unmarkedFile has the time of the latest loss whose marker could not be written.
+	unmarkedFile = "unmarked"
 )
 
 // Container is a container of a task.
@@ -76,6 +78,8 @@ type storedState struct {
 	// IsOn says that all logs since Since were saved, or have a marker.
 	IsOn  bool
 	Since time.Time `json:",omitzero"`
+	// Retention is the one with which the daemon last ran.
+	Retention time.Duration `json:",omitempty"`
 }
 
 // Store is safe for concurrent use.
@@ -83,6 +87,8 @@ type Store struct {
 	cfg       Config
 	retention time.Duration
 	since     time.Time // nothing is known of containers that were removed earlier
+	// unmarkedUntil is the end of the losses whose markers ended with an earlier daemon.
+	unmarkedUntil time.Time
 
 	saves    *semaphore.Weighted
 	searches *semaphore.Weighted
@@ -104,10 +110,15 @@ func New(cfg Config) *Store {
 		saves: semaphore.NewWeighted(concurrentSaves), searches: semaphore.NewWeighted(concurrentSearches),
 	}
 	s.load = sync.OnceFunc(s.readDirectory)
-	if err := s.applySettings(); err != nil {
+	s.unmarkedUntil = s.unmarked().Time()
+	if err := errors.Join(s.applySettings(), s.unmarked().Prepare()); err != nil {
 		cfg.Log.Warn("cannot prepare the directory of saved logs", "dir", cfg.Dir, "error", err)
 	}
 	return s
+}
+
+func (s *Store) unmarked() durable.Stamp {
+	return durable.Stamp(filepath.Join(s.cfg.Dir, unmarkedFile))
 }
 
 // applySettings decides whether logs are kept, and records since when.
@@ -133,8 +144,13 @@ func (s *Store) applySettings() error {
 	if !after.IsOn || !before.IsOn {
 		after.Since = time.Now().UTC()
 	}
+	after.Retention = s.retention
+	expiredUntil := time.Now().UTC().Add(-before.Retention)
+	if isRaised := before.Retention > 0 && s.retention > before.Retention; isRaised && expiredUntil.After(after.Since) {
+		after.Since = expiredUntil
+	}
 	s.since = after.Since
-	isUnchanged := readErr == nil && after.IsOn == before.IsOn
+	isUnchanged := readErr == nil && after.IsOn == before.IsOn && after.Retention == before.Retention
 	if isUnchanged {
 		return nil
 	}
@@ -154,7 +170,7 @@ func (s *Store) readDirectory() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, file := range files {
-		if file.Name() == stateFile {
+		if file.Name() == stateFile || file.Name() == unmarkedFile {
 			continue
 		}
 		path := filepath.Join(s.cfg.Dir, file.Name())

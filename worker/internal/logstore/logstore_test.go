@@ -202,6 +202,36 @@ func TestTruncatedFileYieldsItsReadableLines(t *testing.T) {
 	}
 }
 
+func TestALossOnAFullDiskIsReportedAfterARestart(t *testing.T) {
+	n := newNode(t, nil)
+	c := n.run("a", "web", "lost")
+	for _, blocked := range []segment{{Source: c.Source}, {Source: c.Source, Lost: tasklog.NotSaved}} {
+		if err := os.Mkdir(n.path(&blocked), 0o700); err != nil { // no file can take its name
+			t.Fatal(err)
+		}
+	}
+	n.remove("a")
+	n.search("db", lastHour()).expect(t, "")
+	n.restart(nil)
+	n.search("web", lastHour()).expect(t, "", tasklog.NotSaved)
+	n.search("web", tasklog.Filter{Since: c.FinishedAt.Add(time.Second)}).expect(t, "")
+}
+
+func TestALongerRetentionDoesNotHideWhatHasExpired(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, func(c *Config) { c.Retention = new(10 * time.Minute) })
+		n.run("a", "web", "expired")
+		n.remove("a")
+		time.Sleep(30 * time.Minute)
+		n.trim()
+		for range 2 {
+			n.restart(func(c *Config) { c.Retention = nil })
+			n.search("web", lastHour()).expect(t, "", tasklog.NotSaved)
+			n.search("web", tasklog.Filter{Since: time.Now().Add(-9 * time.Minute)}).expect(t, "")
+		}
+	})
+}
+
 func TestDamagedSettingsDeleteNoLogs(t *testing.T) {
 	n := newNode(t, nil)
 	n.run("a", "web", "kept")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/api/usage"
+	"shoal/internal/durable"
 	"shoal/worker/usage/internal/hourfile"
 )
 
@@ -43,6 +44,7 @@ type Archive struct {
 	thinningBytes int64
 	queries       chan struct{}
 	failure       atomic.Pointer[error] // of the last write
+	lastFailure   durable.Stamp
 }
 
 // New touches no file. Call Maintain before anything is added.
@@ -50,8 +52,9 @@ func New(cfg Config) *Archive {
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	return &Archive{
 		cfg: cfg, queries: make(chan struct{}, maxQueries), thinningBytes: maxRequestBytes * 3 / 4,
-		figures:  hourfile.New(filepath.Join(cfg.Dir, "figures"), maxFigureBytes),
-		requests: hourfile.New(filepath.Join(cfg.Dir, "requests"), maxRequestBytes),
+		figures:     hourfile.New(filepath.Join(cfg.Dir, "figures"), maxFigureBytes),
+		requests:    hourfile.New(filepath.Join(cfg.Dir, "requests"), maxRequestBytes),
+		lastFailure: durable.Stamp(filepath.Join(cfg.Dir, "unrecorded")),
 	}
 }
 
@@ -127,7 +130,7 @@ func (a *Archive) appendOnce(dir *hourfile.Dir, content linesByHour, b usage.Bat
 	}
 }
 
-// append logs only the first of a series of failures. Queries report them for as long as they last.
+// append logs only the first of a series of failures. Queries report them.
 func (a *Archive) append(dir *hourfile.Dir, at time.Time, lines hourfile.Lines, batchID string) {
 	err := errLowDisk
 	if a.cfg.HasRoom() {
@@ -137,14 +140,18 @@ func (a *Archive) append(dir *hourfile.Dir, at time.Time, lines hourfile.Lines, 
 		a.failure.Store(nil)
 		return
 	}
+	stampErr := a.lastFailure.Advance(time.Now())
 	if a.failure.Swap(&err) == nil {
-		a.cfg.Log.Warn("cannot keep the history of usage and requests", "dir", a.cfg.Dir, "error", err)
+		a.cfg.Log.Warn("cannot keep the history of usage and requests", "dir", a.cfg.Dir, "error", errors.Join(err, stampErr))
 	}
 }
 
-func (a *Archive) warnings(isIntact bool) (warnings []string) {
+func (a *Archive) warnings(since time.Time, isIntact bool) (warnings []string) {
 	if err := a.failure.Load(); err != nil {
 		warnings = append(warnings, fmt.Sprint("nothing is being recorded: ", *err))
+	} else if last := a.lastFailure.Time(); last.After(since) {
+		warnings = append(warnings, "figures and requests from before "+last.Format(time.RFC3339)+
+			" may be missing, because the disk was nearly full or could not be written")
 	}
 	if !isIntact {
 		warnings = append(warnings, "a file of this range is damaged; showing what can be read")

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -152,26 +153,36 @@ func TestRepeatedBatchIsStoredOnce(t *testing.T) {
 }
 
 func TestLossesAreReported(t *testing.T) {
-	dir := t.TempDir()
-	a := open(dir)
-	expect := func(samples int64, warning string) {
-		t.Helper()
-		got := figures(t, a, monday, time.Hour, time.Hour)
-		if got.Steps[0].Host.Count != samples || strings.Join(got.Warnings, "") != warning {
-			t.Errorf("got %+v, want %d samples and %q", got, samples, warning)
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(monday.Add(time.Minute)))
+		dir := t.TempDir()
+		a := open(dir)
+		a.Maintain(monday)
+		expect := func(samples int64, warning string) {
+			t.Helper()
+			got := figures(t, a, monday, time.Hour, time.Hour)
+			if got.Steps[0].Host.Count != samples || strings.Join(got.Warnings, "") != warning {
+				t.Errorf("got %+v, want %d samples and %q", got, samples, warning)
+			}
 		}
-	}
-	a.AddInterval(interval(monday, 1))
-	a.cfg.HasRoom = func() bool { return false }
-	a.AddInterval(interval(monday, 1))
-	expect(1, "nothing is being recorded: the disk is nearly full")
-	a.cfg.HasRoom = func() bool { return true }
-	a.AddInterval(interval(monday, 1))
-	expect(2, "")
-	if err := os.Truncate(filepath.Join(dir, "figures/2026-03-09T00"), a.figures.Bytes()-5); err != nil {
-		t.Fatal(err)
-	}
-	expect(1, "a file of this range is damaged; showing what can be read")
+		a.AddInterval(interval(monday, 1))
+		expect(1, "")
+		a.cfg.HasRoom = func() bool { return false }
+		a.AddInterval(interval(monday, 1))
+		expect(1, "nothing is being recorded: the disk is nearly full")
+		a = open(dir)
+		a.Maintain(monday)
+		a.AddInterval(interval(monday, 1))
+		const gap = "figures and requests from before 2026-03-09T00:01:00Z may be missing, because the disk was nearly full or could not be written"
+		expect(2, gap)
+		if later := figures(t, a, monday.Add(time.Hour), time.Hour, time.Hour); len(later.Warnings) > 0 {
+			t.Errorf("after the gap: %q", later.Warnings)
+		}
+		if err := os.Truncate(filepath.Join(dir, "figures/2026-03-09T00"), a.figures.Bytes()-5); err != nil {
+			t.Fatal(err)
+		}
+		expect(1, gap+"a file of this range is damaged; showing what can be read")
+	})
 }
 
 func TestInvalidStepsAreRefused(t *testing.T) {

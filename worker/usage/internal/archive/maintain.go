@@ -21,7 +21,8 @@ const thinnedRequests = 100
 
 // Maintain removes what has expired, and merges the figures of past hours into longer steps. Call it once an hour.
 func (a *Archive) Maintain(now time.Time) {
-	err := errors.Join(a.figures.Trim(keptHours, now), a.compactFigures(now), a.thinRequests(now), a.requests.Trim(keptHours, now))
+	err := errors.Join(a.lastFailure.Prepare(), a.figures.Trim(keptHours, now), a.compactFigures(now),
+		a.thinRequests(now), a.requests.Trim(keptHours, now))
 	if err != nil {
 		a.cfg.Log.Warn("cannot compact the history of usage and requests", "dir", a.cfg.Dir, "error", err)
 	}

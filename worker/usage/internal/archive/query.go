@@ -77,7 +77,7 @@ func (a *Archive) Figures(ctx context.Context, s usage.Selection) (usage.Archive
 	for _, route := range sum.routes {
 		sum.result.Routes = append(sum.result.Routes, *route)
 	}
-	sum.result.Warnings = a.warnings(isIntact)
+	sum.result.Warnings = a.warnings(s.Since, isIntact)
 	return sum.result, err
 }
 
@@ -215,6 +215,6 @@ func (a *Archive) Requests(ctx context.Context, s usage.Selection) (usage.Reques
 		defer log.KeepNewest()
 		return log.Truncated || f.Read(add) // once it is full, older hours add nothing
 	})
-	log.Warnings = a.warnings(isIntact)
+	log.Warnings = a.warnings(s.Since, isIntact)
 	return log, err
 }
