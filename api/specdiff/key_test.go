@@ -7,6 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/autoscale"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 )
@@ -71,6 +72,24 @@ func TestSummaryNamesSettingsWithoutSecretsOrHashes(t *testing.T) {
 	}
 	if got := Summary(from, to); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestSummaryLeavesOutTheAutoscalersReplicas(t *testing.T) {
+	spec := func(replicas uint64) stackspec.Spec {
+		fixed := summaryService("fixed", "web:1", 0)
+		fixed.Mode.Replicated = &swarm.ReplicatedService{Replicas: &replicas}
+		automatic := fixed
+		automatic.Name = "automatic"
+		automatic.Autoscale = &autoscale.Policy{Max: 3}
+		return stackspec.Spec{Services: []stackspec.Service{automatic, fixed}}
+	}
+	from := spec(1)
+	if got := Summary(from, spec(0)); !slices.Equal(got, []string{"service fixed: deploy.replicas from 1 to 0"}) {
+		t.Errorf("got %q", got)
+	}
+	if *from.Services[0].Mode.Replicated.Replicas != 1 {
+		t.Error("the spec was changed")
 	}
 }
 

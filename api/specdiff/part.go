@@ -41,11 +41,29 @@ func Parts(from, to stackspec.Spec) []Part {
 	}
 	networks := func(n network.CreateRequest) (string, any) { return n.Name, n }
 	return slices.Concat(
-		pair("service", from.Services, to.Services, services(before), services(after)),
+		pair("service", withAutoscaledReplicas(from.Services, to.Services), to.Services, services(before), services(after)),
 		pair("network", from.Networks, to.Networks, networks, networks),
 		pair("secret", from.Secrets, to.Secrets, secrets(before), secrets(after)),
 		pair("config", from.Configs, to.Configs, configs(before), configs(after)),
 	)
+}
+
+// withAutoscaledReplicas gives the services that are autoscaled in both specs the replica count of the later one.
+// A revision records the count of its time, and no deploy has changed that.
+func withAutoscaledReplicas(earlier, later []stackspec.Service) []stackspec.Service {
+	autoscaled := map[string]*swarm.ReplicatedService{}
+	for _, s := range later {
+		if !s.Autoscale.IsZero() {
+			autoscaled[s.Name] = s.Mode.Replicated
+		}
+	}
+	earlier = slices.Clone(earlier)
+	for i, s := range earlier {
+		if autoscaled[s.Name] != nil && !s.Autoscale.IsZero() {
+			earlier[i].Mode.Replicated = autoscaled[s.Name]
+		}
+	}
+	return earlier
 }
 
 // plainValue is a secret or config as it is compared: by its content if that is
