@@ -144,8 +144,8 @@ type ServiceFigures struct {
 type RouteFigures struct {
 	Route     string // see ingress.Route.Match
 	ServiceID string
-	Service   string // "": it has been removed
-	// Removed means that the service no longer has the route.
+	Service   string // "": it has been removed, and belongs to no present stack
+	// Removed means that the service no longer has the route, or no longer exists.
 	Removed  bool `json:",omitempty"`
 	Requests RequestFigures
 	Failing  []FailurePeriod `json:",omitempty"` // oldest first

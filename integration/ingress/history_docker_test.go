@@ -51,3 +51,22 @@ func (s *site) history(t *testing.T) {
 	}
 	s.user.Expect(t, "shoal service rm hungry", 0)
 }
+
+// renamedService finds the requests of a service in its stack, after a deploy has replaced it with another.
+func (s *site) renamedService(t *testing.T) {
+	deploy := func(service string) {
+		s.write(t, "renamed.yaml", fmt.Sprintf("services: {%s: {image: '%s', x-route: 'renamed.test:8080,tls=off', "+
+			"deploy: {update_config: {monitor: 1ms}}}}", service, harness.Image))
+		s.user.Expect(t, "shoal stack deploy --prune --resolve-image never -c renamed.yaml renamed", 0)
+	}
+	deploy("before")
+	s.serves(t, "http://renamed.test/", hello)
+	deploy("after")
+	token := harness.Shoal(t, s.Host(1), "token", "create", "-q", "--role", "viewer", "--stack", "renamed", "renamed-viewer")
+	harness.WaitFor(t, "the requests of the former service", func() (string, bool) {
+		out := harness.OnHost(t, s.Host(1), "SHOAL_HOST=tcp://%s SHOAL_TOKEN=%s %q route ls --since 1h",
+			harness.At(s.Host(1).Addr, 2377), token, harness.ShoalBin(t))
+		return out, strings.Contains(out, "renamed_before (route removed)")
+	})
+	s.user.Expect(t, "shoal stack rm renamed && shoal token rm renamed-viewer", 0)
+}

@@ -58,6 +58,7 @@ func TestIngress(t *testing.T) {
 	t.Run("Wake", s.wake)
 	t.Run("NoRequestIsLost", s.noRequestIsLost)
 	t.Run("History", s.history)
+	t.Run("RenamedService", s.renamedService)
 	t.Run("Canary", s.badCanary)
 	t.Run("BlueGreen", s.blueGreen)
 	t.Run("Renewal", s.renewal)

@@ -91,11 +91,7 @@ func StackRevisions(v *state.View, name string) ([]stackspec.Revision, error) {
 	}
 	list, previous := []stackspec.Revision{}, DefaultRollback(v, name)
 	for rev := range v.StackRevisions(name) {
-		var changes []string
-		// The summary has no secrets, and a viewer's copies would hide which variables differ.
-		if before := v.Whole().StackRevision(name, rev.Number-1); before != nil {
-			changes = specdiff.Summary(before.Spec, v.Whole().StackRevision(name, rev.Number).Spec)
-		}
+		changes := RevisionChanges(v, name, rev.Number)
 		list = append(list, stackspec.Revision{
 			Number: rev.Number, CreatedAt: rev.CreatedAt, Current: s != nil && s.Revision == rev.Number,
 			RollbackTo: rev.RollbackTo, Outcome: rev.Outcome, Spec: rev.Spec,
@@ -104,6 +100,17 @@ func StackRevisions(v *state.View, name string) ([]stackspec.Revision, error) {
 	}
 	slices.Reverse(list) // newest first, as those of a service
 	return list, nil
+}
+
+// RevisionChanges sums up what a stored revision of a stack has changed. The caller may modify the result.
+func RevisionChanges(v *state.View, stack string, number uint64) []string {
+	v = v.Whole() // the summary has no secrets, and a viewer's copies would hide which variables differ
+	r := v.StackRevision(stack, number)
+	before := v.StackRevision(stack, number-1)
+	if len(r.Changes) > 0 || before == nil {
+		return slices.Clone(r.Changes)
+	}
+	return specdiff.Summary(before.Spec, r.Spec)
 }
 
 // MayRun reports whether a task of a removed service may still be running. Nodes that

@@ -44,6 +44,15 @@ type Stack struct {
 	TrashVolumes []string `json:",omitempty" level:"4"`
 	// DownBefore are the IDs of the services that this deploy or rollback has not changed, and that were down before it.
 	DownBefore []string `json:",omitempty" level:"5"`
+	// Members are the services that its deploys have found or created. Nodes keep figures by service ID, so this is how
+	// those of a renamed or removed service still count for the stack.
+	Members []StackMember `json:",omitempty" level:"5"`
+}
+
+// StackMember is a service that belongs to a stack, or did so recently.
+type StackMember struct {
+	ID, Name  string
+	MissingAt time.Time `json:",omitzero"` // of the first deploy after which it no longer existed
 }
 
 // Kind implements Object.

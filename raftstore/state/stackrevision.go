@@ -34,6 +34,8 @@ type StackRevision struct {
 	Commit stackspec.Commit `json:",omitzero" level:"5"`
 	// ReleaseRollback marks the rollback of a release, which has no RollbackTo.
 	ReleaseRollback bool `json:",omitempty" level:"5"`
+	// Changes sums up what its deploy did. The difference to the previous revision also has what others did in between.
+	Changes []string `json:",omitempty" level:"5"`
 }
 
 // LevelAuthors is the feature level at which revisions of stacks and releases record their author.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/manager/allocator"
@@ -62,6 +63,7 @@ func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error)
 	if p.back == nil {
 		next.Protected = slices.Concat(unconfirmed(old), p.protected)
 	}
+	next.Members = p.members(old)
 	p.Out.Warnings = append(p.Out.Warnings, p.RollbackWarnings()...)
 	if p.automatic && p.back != nil { // no client receives this plan
 		next.Message = update.WithWarnings(next.Message, p.RollbackWarnings())
@@ -98,6 +100,9 @@ func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error)
 	if p.back != nil {
 		// Networks that came later are no part of it: they go when nobody is on them.
 		made.RollbackTo, made.Spec.Networks = p.back.Number, p.spec.Networks
+	}
+	if v.HasLevel(state.LevelTimeline) && last > 0 {
+		made.Changes = specdiff.Summary(current(v, p.stack).Spec, made.Spec)
 	}
 	next.Revision, next.Since = made.Number, p.now
 	p.Changes = append(p.Changes, state.Put(next), state.Put(made))

@@ -36,21 +36,27 @@ func (n Nodes) Figures(ctx context.Context, v *state.View, q usage.Query, now ti
 	if err != nil {
 		return usage.Figures{}, err
 	}
+	if len(q.Nodes) == 0 {
+		m.warnings = append(m.warnings, removalWarnings(v, q.Stack, selection.Since)...)
+	}
 	figures := usage.Figures{
 		Since: selection.Since, Until: until, Step: selection.Step, Missing: missing, Warnings: slices.Sorted(slices.Values(m.warnings)),
 		Points: m.points(len(q.Nodes) == 1), Services: m.serviceTotals(services), Routes: m.routeTotals(services), Nodes: m.nodeTotals(nodes),
 	}
 	if q.Stack != "" || len(q.Services) > 0 {
-		clearBeforeCreation(figures, services)
+		clearBeforeCreation(figures, v.Stack(q.Stack), services)
 	}
 	return figures, nil
 }
 
-// clearBeforeCreation leaves gaps instead of zeros for the time in which none of the services existed.
-func clearBeforeCreation(f usage.Figures, services []*state.Service) {
+// clearBeforeCreation leaves gaps instead of zeros for the time in which neither the stack, which may be nil, nor any
+// of the services existed.
+func clearBeforeCreation(f usage.Figures, stack *state.Stack, services []*state.Service) {
 	for i, p := range f.Points {
-		existed := func(s *state.Service) bool { return s.CreatedAt.Before(p.Time.Add(f.Step)) }
-		if slices.ContainsFunc(services, existed) {
+		end := p.Time.Add(f.Step)
+		stackExisted := stack != nil && stack.CreatedAt.Before(end)
+		existed := func(s *state.Service) bool { return s.CreatedAt.Before(end) }
+		if stackExisted || slices.ContainsFunc(services, existed) {
 			return
 		}
 		f.Points[i] = usage.Point{Time: p.Time, Host: p.Host}
@@ -96,10 +102,12 @@ func (m *merger) routeTotals(services []*state.Service) []usage.RouteFigures {
 			m.routes[key] = cmp.Or(m.routes[key], &usage.RouteSums{})
 		}
 	}
+	former := formerServices(m.view, "")
 	totals := make([]usage.RouteFigures, 0, len(m.routes))
 	for key, sums := range m.routes {
 		total := usage.RouteFigures{
-			Route: key.Route, ServiceID: key.ServiceID, Removed: true, Requests: sums.Figures(m.length()), Failing: sums.Failing,
+			Route: key.Route, ServiceID: key.ServiceID, Service: former[key.ServiceID],
+			Removed: true, Requests: sums.Figures(m.length()), Failing: sums.Failing,
 		}
 		if s := m.view.Service(key.ServiceID); s != nil {
 			total.Service = s.Spec.Name

@@ -131,6 +131,25 @@ func TestLimitedCallerSelectsOnlyItsServices(t *testing.T) {
 	}
 }
 
+func TestAStackKeepsTheFiguresOfItsRemovedServices(t *testing.T) {
+	web, _ := statetest.Service("web", 1, statetest.InStack("shop"))
+	moved, _ := statetest.Service("moved", 1, statetest.InStack("blog"))
+	shop := &state.Stack{Name: "shop", Members: []state.StackMember{{ID: "web"}, {ID: "moved"}, {ID: "old", Name: "shop_old"}}}
+	blog := &state.Stack{Name: "blog", Members: []state.StackMember{{ID: "secret", Name: "blog_secret"}}}
+	whole := statetest.New(web, moved, shop, blog, statetest.Node("a")).View()
+	limited := rbac.View(whole, &access.Rights{Role: access.Viewer, Stacks: []string{"shop"}})
+	for stack, v := range map[string]*state.View{"shop": whole, "": limited} {
+		if _, got, err := selectServices(v, stack, nil); err != nil || !slices.Equal(got.ServiceIDs, []string{"web", "old"}) {
+			t.Errorf("stack %q: %+v, %v", stack, got, err)
+		}
+	}
+	nodes := Nodes{cannedNodes[usage.Archive]{"a": {Routes: []usage.RouteSums{{RouteKey: usage.RouteKey{ServiceID: "old", Route: "shop.test"}}}}}}
+	got, err := nodes.Figures(t.Context(), limited, usage.Query{Stack: "shop"}, noon)
+	if err != nil || len(got.Routes) != 1 || got.Routes[0].Service != "shop_old" || !got.Routes[0].Removed {
+		t.Errorf("%+v, %v", got.Routes, err)
+	}
+}
+
 func TestRequestsOfAllProxiesAreMergedByTime(t *testing.T) {
 	logs := cannedNodes[usage.RequestLog]{}
 	for i := range usage.MaxLogEntries + 2 {
@@ -145,6 +164,19 @@ func TestRequestsOfAllProxiesAreMergedByTime(t *testing.T) {
 	oldest := []usage.LoggedRequest{{ID: "2", Node: "a", Time: noon.Add(2)}, {ID: "3", Node: "b", Time: noon.Add(3)}}
 	if !cmp.Equal(got.Requests[:2], oldest) || !got.Truncated || !got.KeptSince.Equal(noon) || !slices.Equal(got.Missing, missing) {
 		t.Errorf("%+v, truncated: %v, kept since %s, missing: %+v", got.Requests[:2], got.Truncated, got.KeptSince, got.Missing)
+	}
+}
+
+func TestARemovedNodeIsNamed(t *testing.T) {
+	v := statetest.New(&state.Audit{ID: "1", Call: "DELETE /nodes/h9", At: noon}).View()
+	v = rbac.View(v, &access.Rights{Role: access.Viewer, Stacks: []string{"shop"}})
+	warning := []string{"node h9 was removed at 2100-03-10T12:00:00Z, and its figures and requests with it"}
+	for offset, want := range map[time.Duration][]string{-time.Minute: warning, time.Minute: nil} {
+		figures, err := Nodes{}.Figures(t.Context(), v, usage.Query{Since: noon.Add(offset)}, noon.Add(time.Hour))
+		log, logErr := Nodes{}.RequestLog(t.Context(), v, usage.LogQuery{Since: noon.Add(offset)}, noon.Add(time.Hour))
+		if err != nil || logErr != nil || !slices.Equal(figures.Warnings, want) || !slices.Equal(log.Warnings, want) {
+			t.Errorf("from %s after the removal: %q, %v; %q, %v", offset, figures.Warnings, err, log.Warnings, logErr)
+		}
 	}
 }
 

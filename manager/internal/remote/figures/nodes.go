@@ -13,6 +13,7 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/noderpc"
 	"shoal/manager/binding"
+	"shoal/manager/internal/rules/audit"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -72,6 +73,17 @@ func describe(err error) error {
 		return apierr.NotImplemented("node keeps no history; upgrade shoal there")
 	}
 	return err
+}
+
+// removalWarnings names the nodes that were removed after the start of a range, and after the creation of the stack, if any.
+func removalWarnings(v *state.View, stack string, since time.Time) (warnings []string) {
+	createdAt := query.Deref(v.Stack(stack)).CreatedAt
+	for name, at := range audit.NodeRemovals(v.Whole()) {
+		if at.After(since) && at.After(createdAt) {
+			warnings = append(warnings, "node "+name+" was removed at "+at.UTC().Format(time.RFC3339)+", and its figures and requests with it")
+		}
+	}
+	return warnings
 }
 
 func warningsOf(v *state.View, node *state.Node, warnings []string) (named []string) {

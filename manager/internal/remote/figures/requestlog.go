@@ -33,11 +33,14 @@ func (n Nodes) RequestLog(ctx context.Context, v *state.View, q usage.LogQuery, 
 	for _, node := range v.Whole().IngressNodes() {
 		isProxy[node.ID] = true
 	}
-	log := usage.RequestLog{Requests: []usage.LoggedRequest{}}
+	log := usage.RequestLog{Requests: []usage.LoggedRequest{}, Warnings: removalWarnings(v, q.Stack, selection.Since)}
 	call := nodeCall{nodes: slices.Collect(v.Nodes()), path: usage.RequestLogPath, selection: selection}
 	missing, err := gather(ctx, n, v, call, func(node *state.Node, part usage.RequestLog) {
 		addRequests(&log, part, query.NodeName(v, node.ID))
 		log.Warnings = append(log.Warnings, warningsOf(v, node, part.Warnings)...)
+		if !part.KeptSince.IsZero() && part.KeptSince.Before(node.CreatedAt) { // a node knows only the hour
+			part.KeptSince = node.CreatedAt
+		}
 		if isProxy[node.ID] && part.KeptSince.After(log.KeptSince) {
 			log.KeptSince = part.KeptSince
 		}

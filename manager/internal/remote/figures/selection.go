@@ -1,6 +1,7 @@
 package figures
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 const defaultPoints = 360
 
 // selectServices goes by ID, so that a stack sees nothing of an earlier one with its name.
-// Only a caller without restrictions sees the services that have been removed.
+// Of the services that have been removed, a caller with restrictions sees only those of its present stacks.
 func selectServices(v *state.View, stack string, refs []string) ([]*state.Service, usage.Selection, error) {
 	services, err := findServices(v, stack, refs)
 	if err != nil {
@@ -30,7 +31,27 @@ func selectServices(v *state.View, stack string, refs []string) ([]*state.Servic
 	for _, s := range services {
 		selection.ServiceIDs = append(selection.ServiceIDs, s.ID)
 	}
+	if len(refs) == 0 {
+		former := slices.Sorted(maps.Keys(formerServices(v, stack)))
+		selection.ServiceIDs = append(selection.ServiceIDs, former[:min(len(former), maxServices)]...)
+	}
 	return services, selection, nil
+}
+
+// formerServices returns the names of the services that were removed from a stack, or from any, by ID.
+func formerServices(v *state.View, stack string) map[string]string {
+	names := map[string]string{}
+	for s := range v.Stacks() {
+		if stack != "" && s.Name != stack {
+			continue
+		}
+		for _, m := range s.Members {
+			if v.Whole().Service(m.ID) == nil {
+				names[m.ID] = m.Name
+			}
+		}
+	}
+	return names
 }
 
 func findServices(v *state.View, stack string, refs []string) ([]*state.Service, error) {

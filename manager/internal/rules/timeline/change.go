@@ -7,25 +7,21 @@ import (
 	"time"
 
 	"shoal/api/autoscale"
-	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/api/timeline"
 	"shoal/manager/internal/rules/audit"
+	"shoal/manager/query"
 	"shoal/manager/rbac"
 	"shoal/raftstore/state"
 )
 
 func (b *builder) addRevisions() {
 	for stack := range b.visible.Stacks() {
-		var previous *state.StackRevision
 		for r := range b.whole.StackRevisions(stack.Name) {
 			if e := revisionEntry(r); b.wants(e) {
-				if previous != nil && previous.Number == r.Number-1 {
-					e.Details = specdiff.Summary(previous.Spec, r.Spec)
-				}
+				e.Details = query.RevisionChanges(b.whole, r.Stack, r.Number)
 				b.append(e)
 			}
-			previous = r
 		}
 	}
 }
