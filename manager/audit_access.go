@@ -27,7 +27,7 @@ const (
 	sameAccess = time.Minute
 )
 
-// accessLog adds accesses to containers to the audit log in the background, so that they need no quorum.
+// accessLog adds accesses to containers and their logs to the audit log in the background, so that they need no quorum.
 type accessLog struct {
 	*local
 	client  *http.Client // reaches other managers
@@ -45,15 +45,20 @@ func (m *Manager) RecordAccess(record state.Audit, container string) {
 			record.Stacks = []string{stack}
 		}
 	}
+	record.Action += " container " + container
+	m.accesses.add(record)
+}
+
+// add queues a record that has Who, Call and Action.
+func (l *accessLog) add(record state.Audit) {
 	record.At = time.Now().UTC().Round(0)
 	record.ID = auditKey(record.At)
-	record.Action += " container " + container
 	record.What = []string{record.Action}
-	m.log.Info("accessed", "component", "audit", "who", record.Who, "call", record.Call, "what", record.Action)
+	l.log.Info("accessed", "component", "audit", "who", record.Who, "call", record.Call, "what", record.Action)
 	select {
-	case m.accesses.waiting <- record:
+	case l.waiting <- record:
 	default:
-		m.log.Warn("too many accesses are waiting for the audit log; this one is only in the daemon's log", "component", "audit")
+		l.log.Warn("too many accesses are waiting for the audit log; this one is only in the daemon's log", "component", "audit")
 	}
 }
 

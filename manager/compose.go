@@ -32,9 +32,9 @@ func (m *Manager) compose() (err error) {
 	m.quorum = &quorum.Quorum{NodeID: m.nodeID, Store: m.store, Dead: m.cfg.Dead, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 		return m.cfg.Dial(ctx, addr, RPCProtocol)
 	}}
-	m.nodes = newNodeClient(m.local)
 	m.toLeader = &leaderClient{local: m.local, client: &http.Client{Transport: newForwardingTransport(m.cfg.Dial)}}
 	m.accesses = &accessLog{local: m.local, client: m.toLeader.client, waiting: make(chan state.Audit, maxWaitingAccesses)}
+	m.nodes = newNodeClient(m.local, m.accesses.add)
 	m.levels = &levels{m.local, m.nodes}
 	m.membership = membership.New(membership.Config{
 		NodeID: m.nodeID, Store: m.store, Nodes: m.nodes.byAddr, CheckLevel: m.levels.checkLevel, Log: m.log,

@@ -39,7 +39,7 @@ type nodeClient struct {
 	logs  *logs.Logs
 }
 
-func newNodeClient(s *local) *nodeClient {
+func newNodeClient(s *local, audit func(state.Audit)) *nodeClient {
 	c := &nodeClient{local: s}
 	if s.cfg.DialNode != nil {
 		c.byAddr = newForwardingTransport(s.cfg.DialNode)
@@ -53,7 +53,7 @@ func newNodeClient(s *local) *nodeClient {
 	})
 	c.relay = relay.New(relay.Config{Dial: c.dialNodeID, Log: s.log})
 	c.logs = logs.New(logs.Config{
-		Store: s.store, Log: s.log, Call: c.byID.RoundTrip,
+		Store: s.store, Log: s.log, Call: c.byID.RoundTrip, Audit: audit,
 		Open: func(ctx context.Context, nodeID, containerID string, query url.Values) (io.ReadCloser, error) {
 			return c.openEngine(ctx, nodeID, "/containers/"+containerID+"/logs", query)
 		},

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -41,7 +42,7 @@ func (c *Client) ReadLogs(ctx context.Context, q tasklog.Query, onLine func(task
 	case !end.Found && q.Stack != "":
 		return errEmptyStack(q.Stack)
 	case !end.Found:
-		return errdefs.ErrNotFound.WithMessage("no such service or task, and no saved log of one: " + q.Service)
+		return errdefs.ErrNotFound.WithMessage("no such service or task, and no saved log of one: " + cmp.Or(q.Service, q.Task))
 	}
 	return nil
 }

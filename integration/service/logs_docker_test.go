@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -47,6 +48,7 @@ func savedLogs(t *testing.T, s *harness.Site) {
 	s.Deploy(t, "logs", talkingStack(releases-1, 0))
 	harness.Shoal(t, h1, "service", "rm", "logs_private")
 	harness.AwaitOutput(t, h2, "logs --grep dump logs_talk", "logs_talk-run-", "| rows of a dump")
+	harness.AwaitOutput(t, h2, "history logs", "started the one-off task logs_talk-run-")
 
 	t.Run("NoisyService", func(t *testing.T) { noisyService(t, s) })
 	for _, h := range []*lab.Host{h1, h2} {
@@ -70,7 +72,8 @@ func everyLineOnce(t *testing.T, via *lab.Host) {
 		t.Errorf("got %d lines, %d different ones, want %d; in order: %t", len(lines), len(unique), want, isInOrder)
 	}
 	firstTask := strings.Fields(lines[0])[1] // as logs_talk.1.TASK@NODE
-	for ref, want := range map[string]int{firstTask: 1, "logs_talk.2": releases} {
+	firstID := strings.Split(firstTask, ".")[2][:12]
+	for ref, want := range map[string]int{firstTask: 1, firstID: 1, "logs_talk.2": releases} {
 		if got := harness.Shoal(t, via, "logs", "--grep", "^0000000001 ", ref); strings.Count(got, "0000000001 ") != want {
 			t.Errorf("want %d lines of %s, got:\n%s", want, ref, got)
 		}
@@ -142,9 +145,11 @@ func savedLogsObeyRoles(t *testing.T, s *harness.Site) {
 	if out := viewer("logs" + search + "logs_talk"); !strings.Contains(out, "0000000001") || strings.Contains(out, "dump") {
 		t.Errorf("a viewer must read the lines of tasks, and not those of runs:\n%s", out)
 	}
+	taskID := regexp.MustCompile(`logs_talk\.\d\.(\w+)@`).FindStringSubmatch(viewer("logs" + search + "logs_talk"))[1]
+	harness.Contains(t, viewer("logs"+search+taskID), "0000000001")
 	seesNothing := func(who func(string) string) {
 		t.Helper()
-		if out := who("logs"+search+"logs_talk") + who("stack logs"+search+"logs"); strings.Contains(out, " | ") {
+		if out := who("logs"+search+"logs_talk") + who("stack logs"+search+"logs") + who("logs"+search+taskID); strings.Contains(out, " | ") {
 			t.Errorf("lines were disclosed:\n%s", out)
 		}
 	}
@@ -156,10 +161,12 @@ func savedLogsObeyRoles(t *testing.T, s *harness.Site) {
 	seesNothing(deployer)
 	harness.AwaitOutput(t, h1, "stack logs --grep dump logs", "rows of a dump")
 
+	harness.Contains(t, deployer("stack rm --volumes --dry-run logs"), "Would delete the saved logs")
 	deployer("stack rm --volumes logs")
 	harness.Contains(t, deployer("stack rm --volumes logs"), "only an admin")
 	harness.AwaitOutput(t, h1, "stack logs --grep dump logs", "rows of a dump") // of the earlier stack
 	harness.Contains(t, harness.Shoal(t, h1, "stack", "rm", "--volumes", "logs"), "Deleted the saved logs")
+	harness.AwaitOutput(t, h1, "audit", "on node h1", "deleted the saved logs of stack logs")
 	if out, code := harness.ExitCode(t, h1, "stack", "logs", "--since", "1h", "logs"); code != 1 || strings.Contains(out, " | ") {
 		t.Errorf("exit code %d after the deletion:\n%.500s", code, out)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/api/tasklog"
+	"shoal/api/timeline"
 	"shoal/internal/apierr"
 	"shoal/internal/dockerlog"
 	"shoal/internal/httperr"
@@ -15,6 +16,7 @@ import (
 	"shoal/internal/wire"
 	"shoal/manager/authz"
 	"shoal/manager/binding"
+	"shoal/manager/internal/rules/audit"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -33,8 +35,15 @@ func (l *Logs) Delete(w http.ResponseWriter, r *http.Request) {
 		wire.WriteJSON(w, tasklog.Deleted{Warnings: []string{"only an admin can delete the saved logs of a stack that was removed earlier, or that has no revisions"}})
 		return
 	}
-	l.Log.Info("deleting saved logs", "component", "audit", "who", caller.String(), "stack", deletion.Stack)
-	wire.WriteJSON(w, l.deleteOnNodes(r.Context(), deletion))
+	deleted := l.deleteOnNodes(r.Context(), deletion)
+	mayHaveDeleted := deleted.Found || len(deleted.Warnings) > 0
+	if mayHaveDeleted {
+		l.Audit(state.Audit{
+			Who: audit.Author(r), Call: r.Method + " " + r.URL.Path, Action: "deleted the saved logs of stack " + deletion.Stack,
+			Topic: timeline.Change, Stacks: []string{deletion.Stack},
+		})
+	}
+	wire.WriteJSON(w, deleted)
 }
 
 func (l *Logs) deleteOnNodes(ctx context.Context, deletion tasklog.Deletion) (deleted tasklog.Deleted) {

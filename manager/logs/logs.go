@@ -45,7 +45,9 @@ type Config struct {
 	// Current reports whether the view has all that is confirmed; nil: always. If
 	// not, what is missing from it is waited for.
 	Current func(ctx context.Context) bool
-	Log     *slog.Logger // slog.Default()
+	// Audit records a deletion without waiting. Required for Delete.
+	Audit func(state.Audit)
+	Log   *slog.Logger // slog.Default()
 }
 
 // Logs serves the calls.

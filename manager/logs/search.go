@@ -77,6 +77,9 @@ func (l *Logs) newSearch(r *http.Request) (*search, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.subject.since.After(s.filter.Since) {
+		s.filter.Since = s.subject.since
+	}
 	s.view = l.Store.View()
 	s.found = !s.subject.isGone && s.subject.taskPrefix == ""
 	s.reportRemovedNodes()

@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/pkg/stdcopy"
 
@@ -154,6 +155,37 @@ func TestFollowContinuesWhereTheSearchEnded(t *testing.T) {
 				t.Errorf("got %.100s (%d lines) and %s", lines, strings.Count(lines, "@"), gaps)
 			}
 		})
+	}
+}
+
+func TestFollowWarnsOnceOfADriverWithoutALog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(secondOfLog(2)))
+		store, engines := world(statetest.Task("t1", "web", 1, "n1", withContainer))
+		engines.set("c-t1", func(context.Context, url.Values) (io.ReadCloser, error) { return nil, errdefs.ErrNotImplemented })
+		noLog := searchingNode{gaps: []tasklog.Gap{{Reason: tasklog.NoLog, Message: "service web has none"}}}
+		l := New(Config{Store: store, Open: engines.open, Call: searchingNodes{"n1": noLog}.call})
+		if _, gaps := read(t, l, tasklog.Query{Service: "web", Follow: true, Filter: tasklog.Filter{Until: secondOfLog(5)}}); strings.Count(gaps, "\n") != 1 {
+			t.Errorf("got %q", gaps)
+		}
+	})
+}
+
+func TestARevisionAfterARestoreLeavesOutItsUndoneNamesake(t *testing.T) {
+	service, first := statetest.Service("web", 1)
+	store := statetest.New(service, first)
+	store.Put(&state.Cluster{FeatureLevel: state.Level})
+	store.Put(&state.Cluster{FeatureLevel: state.Level, RestoredAt: store.View().Cluster().UpdatedAt})
+	second := *first
+	second.Meta = swarm.Meta{}
+	second.Number = 2
+	store.Put(&second)
+	r := resolver{v: store.View()}
+	if since := r.renumberedAt(r.v.Service("web"), []uint64{2}); !since.Equal(r.v.Revision("web", 2).CreatedAt) {
+		t.Errorf("the lines of the new revision begin at %v", since)
+	}
+	if since := r.renumberedAt(r.v.Service("web"), []uint64{2, 1}); !since.IsZero() {
+		t.Errorf("the lines of tasks from the backup begin at %v", since)
 	}
 }
 

@@ -43,6 +43,9 @@ func (s *source) follow(ctx context.Context) error {
 		if s.broke != nil || ctx.Err() != nil {
 			return s.broke
 		}
+		if wasReported := s.records != nil && !s.fresh && errdefs.IsNotImplemented(err); wasReported { // its driver keeps no log
+			return nil
+		}
 		if s.last != before || s.sentUntil.After(sentBefore) {
 			wait.Reset()
 			said = false

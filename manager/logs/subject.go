@@ -23,6 +23,7 @@ type subject struct {
 	// removed selects the logs of tasks that the cluster no longer lists.
 	removed   []tasklog.Selector
 	createdAt time.Time // no selected task is older; zero: unknown
+	since     time.Time // earlier lines are of other tasks
 	// isGone means that only saved logs can tell whether there was such a service or stack.
 	isGone bool
 }
@@ -42,11 +43,7 @@ func (r resolver) readsRuns(stack string) bool { return r.rights == nil || r.rig
 func (r resolver) resolve(q tasklog.Query) (subject, error) {
 	switch {
 	case q.Task != "":
-		t, err := query.FindTask(r.v, q.Task)
-		if err != nil {
-			return subject{}, err
-		}
-		return subject{selection: selection{taskID: t.ID}}, nil
+		return r.task(q)
 	case q.Stack != "":
 		return r.stack(q)
 	}
@@ -61,6 +58,20 @@ func (r resolver) resolve(q tasklog.Query) (subject, error) {
 	found.slot = max(slot, 0)
 	found.taskPrefix = taskPrefix
 	return found, err
+}
+
+func (r resolver) task(q tasklog.Query) (subject, error) {
+	t, err := query.FindTask(r.v, q.Task)
+	if errdefs.IsNotFound(err) && q.Searches() {
+		gone := subject{selection: selection{taskPrefix: q.Task}, removed: r.formerServices("", r.v.Stacks()), isGone: true}
+		if len(gone.removed) > 0 {
+			return gone, nil
+		}
+	}
+	if err != nil {
+		return subject{}, err
+	}
+	return subject{selection: selection{taskID: t.ID}}, nil
 }
 
 func (r resolver) service(q tasklog.Query) (subject, error) {
@@ -79,6 +90,7 @@ func (r resolver) service(q tasklog.Query) (subject, error) {
 		return found, apierr.Invalid("service %[1]s has no revision %[2]d; 'shoal service history %[1]s' lists them", s.Spec.Name, q.Revision)
 	}
 	found.revisions = r.sameTasks(s, q.Revision)
+	found.since = r.renumberedAt(s, found.revisions)
 	if q.Searches() {
 		found.removed = append(found.removed, r.selector(s))
 	}
@@ -100,7 +112,7 @@ func (r resolver) stackOf(s *state.Service) iter.Seq[*state.Stack] {
 	}
 }
 
-// formerServices selects the services that had a name in one of the stacks, or for an admin anywhere.
+// formerServices selects the services that had a name in one of the stacks, or for an admin anywhere. "" is any name.
 func (r resolver) formerServices(name string, stacks iter.Seq[*state.Stack]) (selectors []tasklog.Selector) {
 	if r.isAdmin() {
 		return []tasklog.Selector{{Service: name, Runs: true}}
@@ -141,6 +153,20 @@ func (r resolver) stack(q tasklog.Query) (subject, error) {
 		found.createdAt = slices.MinFunc(created, time.Time.Compare)
 	}
 	return found, nil
+}
+
+// renumberedAt returns when the first of some revisions was created, if that was after a restore. The revisions that
+// the restore has undone had the same numbers.
+func (r resolver) renumberedAt(s *state.Service, numbers []uint64) time.Time {
+	if len(numbers) == 0 {
+		return time.Time{}
+	}
+	restoredAt := query.Deref(r.v.Whole().Cluster()).RestoredAt
+	createdAt := query.Deref(r.v.Whole().Revision(s.ID, slices.Min(numbers))).CreatedAt
+	if s.CreatedAt.Before(restoredAt) && createdAt.After(restoredAt) {
+		return createdAt
+	}
+	return time.Time{}
 }
 
 // sameTasks returns a revision with those next to it whose tasks are the same, as after scaling.

@@ -105,7 +105,10 @@ func logs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlag
 	return otherLogs(ctx, s, api, l, ref, containers)
 }
 
-var slotName = regexp.MustCompile(`^[^.]+\.\d+$`)
+var (
+	slotName = regexp.MustCompile(`^[^.]+\.\d+$`)
+	taskID   = regexp.MustCompile(`^([0-9a-z]{12}|[0-9a-z]{25})$`) // as tables print it; a service can have such a name too
+)
 
 // otherLogs tries a slot with its earlier tasks, a container, and last what only saved logs or the prefixes of lines name.
 func otherLogs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, ref string, containers bool) error {
@@ -124,6 +127,14 @@ func otherLogs(ctx context.Context, s *command.Shell, api *client.Client, l *Log
 	}
 	if containers {
 		if err := containerLogs(ctx, s, api, l, ref, q); !errdefs.IsNotFound(err) {
+			return err
+		}
+	}
+	if q.Searches() && q.Revision == 0 && taskID.MatchString(ref) {
+		byID := q
+		byID.Task = ref
+		byID.Follow = false // a removed task writes nothing
+		if err := l.Print(ctx, s, api, byID); !errdefs.IsNotFound(err) {
 			return err
 		}
 	}

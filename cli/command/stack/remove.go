@@ -126,6 +126,9 @@ func startRemoval(ctx context.Context, s *command.Shell, api *client.Client, nam
 	warnOfRelease(ctx, s, api, name)
 	s.Warn(had.UsedBy)
 	printRemoved(s, verb, had, volumes)
+	if o.dryRun && o.volumes {
+		fmt.Fprintln(s.Out, "Would delete the saved logs of stack", name)
+	}
 	if o.dryRun {
 		return nil, nil
 	}
