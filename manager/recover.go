@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/timeline"
 	"shoal/manager/volume"
 	"shoal/manager/volume/operation"
 	"shoal/raftstore"
@@ -82,6 +84,7 @@ func Restore(r Replica, backup *state.View, first *state.Node) (era uint64, err 
 	if err := draft.Add(volume.PlanRestore(draft.View(), now)); err != nil {
 		return 0, err
 	}
+	record := restoreRecord(backup, cmp.Or(first, backup.Node(r.NodeID)), now)
 	next := nextEra(backup.Cluster(), now)
 	if backup.HasLevel(state.LevelAdoption) {
 		next.RestoredAt = now
@@ -90,12 +93,25 @@ func Restore(r Replica, backup *state.View, first *state.Node) (era uint64, err 
 		if first != nil {
 			changes = append(changes, state.Put(first))
 		}
+		changes = append(append(changes, surplus(v)...), state.Put(record))
 		return append(append(changes, onlyManager(v, r.NodeID)...), state.Put(next)), nil
 	})
 	if err != nil {
 		return 0, fmt.Errorf("restore the cluster: %w", err)
 	}
 	return next.Era, nil
+}
+
+// restoreRecord explains the gap before it in the audit log and in every timeline.
+func restoreRecord(backup *state.View, node *state.Node, now time.Time) *state.Audit {
+	const action = "restored the cluster from a backup; what happened after that backup is not listed"
+	record := &state.Audit{ID: auditKey(now), Who: "an admin on node " + cmp.Or(node.Description.Hostname, node.ID), What: []string{action}}
+	if backup.HasLevel(state.LevelTimeline) {
+		record.Action = action
+		record.Topic = timeline.Change
+		record.Stacks = append([]string{""}, backup.StackNames()...)
+	}
+	return record
 }
 
 // onlyManager takes their role from all managers but one.

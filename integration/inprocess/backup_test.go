@@ -72,6 +72,9 @@ func TestABackupIsRestoredInPlace(t *testing.T) {
 		t.Errorf("the manager was %s and is %s", id, again)
 	}
 	c.awaitGone(manager, "late")
+	for _, line := range []string{"audit", "history --all"} {
+		manager.admin(t).must(line, "an admin on node h1 ", " restored the cluster from a backup")
+	}
 	c.converged(manager, "web", 4)
 	manager.stillRuns(here)
 	worker.stillRuns(there)

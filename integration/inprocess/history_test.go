@@ -167,6 +167,19 @@ func TestHistoryTellsWhoDeployedWhatAndWhatFailed(t *testing.T) {
 	admin.must("history shop", first, "ran out of memory", "removed stack shop")
 }
 
+func TestADeployIsCreditedOnlyWithItsOwnChanges(t *testing.T) {
+	t.Parallel()
+	admin := form(t, 1, 0).machines[0].admin(t)
+	const service = "{image: 'web:1', deploy: {update_config: {monitor: 10ms}}}"
+	deploy := admin.deployLine("shop", "services: {web: "+service+", api: "+service+"}")
+	admin.must(deploy)
+	admin.must("service update --force shop_web")
+	admin.must("service scale shop_web=2")
+	admin.must("service rm shop_api")
+	admin.must(deploy)
+	admin.must("history shop", "of stack shop [service shop_api: added; service shop_web: deploy.replicas from 2 to 1]")
+}
+
 func TestHistoryKeepsAProblemAfterItsEnd(t *testing.T) {
 	t.Parallel()
 	manager := form(t, 1, 0).machines[0]
@@ -195,6 +208,8 @@ func TestAReleaseRecordsItsCommit(t *testing.T) {
 	admin.must("app upgrade --resolve-image never shop " + p.dir)
 	admin.must("app rollback shop")
 	admin.await("history --format {{.Kind}}:{{.Commit}} shop", "change: deploy:"+first+" change: deploy:"+second+" change: rollback:"+first)
+	admin.must("history shop", "started to deploy revision 2 of release shop, from commit "+second,
+		"started to roll back release shop to revision 1, as revision 3", "revision 3 of the release, which restores its revision 1")
 }
 
 func TestACommitIsCheckedAndOptional(t *testing.T) {

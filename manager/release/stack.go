@@ -39,7 +39,11 @@ func (p *Planner) startDeploy(s *appspec.Step) error {
 	if recovering {
 		op.Error = update.WithWarnings(op.Error, plan.RollbackWarnings())
 	}
-	plan.Attribute(p.latest().Author, fmt.Sprintf("revision %d of the release", s.Revision))
+	message := fmt.Sprintf("revision %d of the release", s.Revision)
+	if d.Rollback {
+		message += fmt.Sprintf(", which restores its revision %d", p.latest().RollbackTo)
+	}
+	plan.Attribute(p.latest().Author, message)
 	p.add(plan.Changes...)
 	p.release.Applied, p.release.DataRestored = s.Revision, false
 	return nil

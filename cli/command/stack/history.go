@@ -11,6 +11,7 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/compose"
 	"shoal/cli/format"
+	"shoal/cli/internal/figures"
 	"shoal/internal/timeutil"
 )
 
@@ -60,10 +61,10 @@ func (h *historyFlags) run(ctx context.Context, s *command.Shell, stack string) 
 	}
 	s.Report(found)
 	for _, gap := range found.Gaps {
-		fmt.Fprintf(s.Err, "Entries before %s may be missing: %s\n", gap.Before.Local().Format(time.DateTime), gap.Reason)
+		fmt.Fprintf(s.Err, "Entries before %s may be missing: %s\n", figures.Second(gap.Before), gap.Reason)
 	}
 	if len(found.Entries) == 0 {
-		fmt.Fprintf(s.Err, "Nothing is recorded since %s; to look further back, use --since\n", q.Since.Local().Format(time.DateTime))
+		fmt.Fprintf(s.Err, "Nothing is recorded since %s; to look further back, use --since\n", figures.Second(q.Since))
 		return nil
 	}
 	return format.Write(s.Out, historyTable(q.Stack == ""), h.format, false, historyRows(found.Entries))
@@ -114,11 +115,11 @@ func historyTable(withStack bool) format.Table {
 func historyRows(entries []timeline.Entry) (rows []historyRow) {
 	for _, e := range entries {
 		row := historyRow{
-			Time: e.At.Local().Format(time.DateTime), Stack: e.Stack, Service: e.Service, Kind: string(e.Kind),
+			Time: figures.Second(e.At), Stack: e.Stack, Service: e.Service, Kind: string(e.Kind),
 			Severity: string(e.Severity), Author: e.Author, Commit: e.Commit.Short(), Event: eventText(e),
 		}
 		if !e.End.IsZero() {
-			row.Ended = e.End.Local().Format(time.DateTime)
+			row.Ended = figures.Second(e.End)
 		}
 		if e.Revision != 0 {
 			row.Revision = fmt.Sprint(e.Revision)
@@ -146,5 +147,5 @@ func endText(start, end time.Time) string {
 	if start.Format(time.DateOnly) == end.Format(time.DateOnly) {
 		return end.Format(time.TimeOnly)
 	}
-	return end.Format(time.DateTime)
+	return figures.Second(end)
 }

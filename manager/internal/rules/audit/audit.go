@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/api"
+	"shoal/api/appspec"
 	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/api/timeline"
@@ -103,6 +104,8 @@ func Describe(v *state.View, a *state.Audit, changes []state.Change) {
 		describeService(v, a, p, name, changes)
 	case state.KindStack:
 		describeRevision(a, changes)
+	case state.KindRelease:
+		describeRelease(v, a, changes)
 	case state.KindNode:
 		describeNode(v, a, changes)
 		return
@@ -153,6 +156,33 @@ func describeRevision(a *state.Audit, changes []state.Change) {
 	}
 }
 
+// describeRelease names the revision that a request adds. If a hook fails, the stack gets none.
+func describeRelease(v *state.View, a *state.Audit, changes []state.Change) {
+	for _, c := range changes {
+		release, isRelease := c.Object().(*state.Release)
+		if !isRelease {
+			continue
+		}
+		r := release.Latest()
+		isSame := func(old appspec.Revision) bool { return old.Number == r.Number }
+		if slices.ContainsFunc(query.Deref(v.Release(release.Name)).History, isSame) {
+			return
+		}
+		a.Action = fmt.Sprintf("started to deploy revision %d of release %s", r.Number, release.Name)
+		if r.RollbackTo != 0 {
+			a.Action = fmt.Sprintf("started to roll back release %s to revision %d, as revision %d", release.Name, r.RollbackTo, r.Number)
+		}
+		a.Action += fromCommit(r.Commit)
+	}
+}
+
+func fromCommit(c stackspec.Commit) string {
+	if c == (stackspec.Commit{}) {
+		return ""
+	}
+	return ", from commit " + c.String()
+}
+
 // RevisionAction words the creation of a revision.
 func RevisionAction(r *state.StackRevision) string {
 	action := fmt.Sprintf("deployed revision %d of stack %s", r.Number, r.Stack)
@@ -162,10 +192,7 @@ func RevisionAction(r *state.StackRevision) string {
 	case r.ReleaseRollback:
 		action = fmt.Sprintf("rolled back stack %s, as revision %d", r.Stack, r.Number)
 	}
-	if r.Commit != (stackspec.Commit{}) {
-		action += ", from commit " + r.Commit.String()
-	}
-	return action
+	return action + fromCommit(r.Commit)
 }
 
 func describeService(v *state.View, a *state.Audit, p phrase, name string, changes []state.Change) {
@@ -174,6 +201,11 @@ func describeService(v *state.View, a *state.Audit, p phrase, name string, chang
 	if old != nil && old.OneOff != nil {
 		a.Topic = ""
 		return
+	}
+	for _, c := range changes {
+		if run, isService := c.Object().(*state.Service); isService && run.OneOff != nil && strings.HasSuffix(p.call, "/run") {
+			a.Action = fmt.Sprintf("started the one-off task %s of service %s", run.Spec.Name, name) // its logs have this name
+		}
 	}
 	if old == nil || !strings.HasSuffix(p.call, "/update") {
 		return

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -49,6 +50,8 @@ func nodeVerb(old, next swarm.NodeSpec) string {
 		return "promoted"
 	case next.Role != old.Role:
 		return "demoted"
+	case !maps.Equal(next.Labels, old.Labels):
+		return "changed the labels of"
 	}
 	return ""
 }
