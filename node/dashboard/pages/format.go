@@ -97,13 +97,18 @@ func count(n int, noun string) string {
 	return strconv.Itoa(n) + " " + noun
 }
 
-// sentence capitalizes a message and ends it with a full stop.
+// sentence capitalizes a message, unless it begins with a name such as that of a file, and ends it with a full stop.
 func sentence(text string) string {
 	if text = PlainMessage(text); text == "" {
 		return ""
 	}
+	text = strings.TrimSuffix(text, ".") + "."
+	word, _, _ := strings.Cut(text, " ")
+	if isName := strings.ContainsAny(strings.TrimSuffix(word, "."), "._/"); isName {
+		return text
+	}
 	first, size := utf8.DecodeRuneInString(text)
-	return string(unicode.ToUpper(first)) + strings.TrimSuffix(text[size:], ".") + "."
+	return string(unicode.ToUpper(first)) + text[size:]
 }
 
 type span struct {

@@ -12,6 +12,7 @@ func TestFormats(t *testing.T) {
 		{relative(time.Now().Add(-73 * time.Hour)), "3d ago"},
 		{relative(time.Now().Add(210 * time.Minute)), "in 3h"},
 		{sentence("rpc error: code = Unknown desc = no space"), "No space."},
+		{sentence("compose.yaml:7: unknown key"), "compose.yaml:7: unknown key."},
 		{PlainMessage("Error response from daemon: web: rpc error: code = InvalidArgument desc = too many"), "web: too many"},
 		{byteSize(1023), "1023 B"},
 		{byteSize(3 << 29), "1.5 GiB"},
