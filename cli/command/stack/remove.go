@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/containerd/errdefs"
 
@@ -106,13 +107,10 @@ func startRemoval(ctx context.Context, s *command.Shell, api *client.Client, nam
 		err = remove(ctx, name)
 	}
 	isRemoved := err == nil || errdefs.IsNotFound(err)
-	if o.volumes && isRemoved && !o.dryRun {
-		deleted := api.DeleteLogs(ctx, name, had.CreatedAt)
-		s.Warn(deleted.Warnings)
-		if deleted.Found {
-			defer fmt.Fprintln(s.Out, "Deleted the saved logs of stack", name)
-		}
-		if deleted.Found && err != nil { // they were all that was left
+	deletesLogs := o.volumes && isRemoved && !o.dryRun
+	if deletesLogs && deleteLogs(ctx, s, api, name, had.CreatedAt) {
+		defer fmt.Fprintln(s.Out, "Deleted the saved logs of stack", name)
+		if err != nil { // they were all that was left
 			return nil, nil
 		}
 	}
@@ -126,13 +124,19 @@ func startRemoval(ctx context.Context, s *command.Shell, api *client.Client, nam
 	warnOfRelease(ctx, s, api, name)
 	s.Warn(had.UsedBy)
 	printRemoved(s, verb, had, volumes)
-	if o.dryRun && o.volumes {
+	if !o.dryRun {
+		return &removal{name: name, volumes: volumes}, nil
+	}
+	if o.volumes {
 		fmt.Fprintln(s.Out, "Would delete the saved logs of stack", name)
 	}
-	if o.dryRun {
-		return nil, nil
-	}
-	return &removal{name: name, volumes: volumes}, nil
+	return nil, nil
+}
+
+func deleteLogs(ctx context.Context, s *command.Shell, api *client.Client, stack string, createdAt time.Time) (found bool) {
+	deleted := api.DeleteLogs(ctx, stack, createdAt)
+	s.Warn(deleted.Warnings)
+	return deleted.Found
 }
 
 func printRemoved(s *command.Shell, verb string, had stackspec.Stack, volumes []stackspec.Volume) {

@@ -93,17 +93,11 @@ func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error)
 	made := current(p.view(), p.stack)
 	made.Number = last + 1
 	made.Spec.Quota = p.spec.Quota
-	if v.HasLevel(state.LevelTimeline) {
-		made.Commit = p.commit
-		made.ReleaseRollback = p.back == nil && p.ranBefore
-	}
 	if p.back != nil {
 		// Networks that came later are no part of it: they go when nobody is on them.
 		made.RollbackTo, made.Spec.Networks = p.back.Number, p.spec.Networks
 	}
-	if v.HasLevel(state.LevelTimeline) && last > 0 {
-		made.Changes = specdiff.Summary(current(v, p.stack).Spec, made.Spec)
-	}
+	p.describe(made)
 	next.Revision, next.Since = made.Number, p.now
 	p.Changes = append(p.Changes, state.Put(next), state.Put(made))
 	p.made = made
@@ -115,6 +109,18 @@ func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error)
 	}
 	p.Out.Revision = made.Number
 	return p, nil
+}
+
+// describe adds what the timeline says about a new revision.
+func (p *StackPlan) describe(r *state.StackRevision) {
+	if !p.base.HasLevel(state.LevelTimeline) {
+		return
+	}
+	r.Commit = p.commit
+	r.ReleaseRollback = p.back == nil && p.ranBefore
+	if r.Number > 1 {
+		r.Changes = specdiff.Summary(current(p.base, p.stack).Spec, r.Spec)
+	}
 }
 
 // Attribute records who has requested the plan, and why, in the revision that it creates.
