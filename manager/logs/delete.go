@@ -21,6 +21,9 @@ import (
 	"shoal/raftstore/state"
 )
 
+// maxStackBytes bounds the audit record of a deletion.
+const maxStackBytes = 255
+
 // Delete answers DELETE /shoal/v1/logs, which deletes the saved logs of a stack that is gone or being removed.
 func (l *Logs) Delete(w http.ResponseWriter, r *http.Request) {
 	deletion, err := l.parseDeletion(r)
@@ -68,6 +71,9 @@ func (l *Logs) parseDeletion(r *http.Request) (d tasklog.Deletion, err error) {
 	d.Stack = r.FormValue("stack")
 	if d.Stack == "" {
 		return d, apierr.Invalid("specify the stack whose logs are to be deleted")
+	}
+	if len(d.Stack) > maxStackBytes {
+		return d, apierr.Invalid("invalid stack %.60q: a name has at most %d bytes", d.Stack, maxStackBytes)
 	}
 	if text := r.FormValue("created-at"); text != "" {
 		if d.StackCreatedAt, err = time.Parse(time.RFC3339Nano, text); err != nil {

@@ -189,6 +189,17 @@ func TestARevisionAfterARestoreLeavesOutItsUndoneNamesake(t *testing.T) {
 	}
 }
 
+func TestDeleteRefusesANameThatNoStackHas(t *testing.T) {
+	store, _ := world()
+	for _, name := range []string{"", strings.Repeat("x", maxStackBytes+1)} {
+		w := httptest.NewRecorder()
+		New(Config{Store: store}).Delete(w, httptest.NewRequest(http.MethodDelete, tasklog.Path+"?stack="+name, nil))
+		if w.Code != http.StatusBadRequest {
+			t.Errorf("a name of %d bytes: status %d", len(name), w.Code)
+		}
+	}
+}
+
 func TestWhoReadsSavedLogs(t *testing.T) {
 	service, revision := statetest.Service("web", 1)
 	service.Spec.Labels = map[string]string{stackspec.Label: "shop"}
