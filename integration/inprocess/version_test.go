@@ -97,6 +97,9 @@ func TestEveryFormatCarriesItsVersion(t *testing.T) {
 			return err
 		}
 		data, err := os.ReadFile(path)
+		if len(data) == 0 { // it has no format
+			return err
+		}
 		name, _ := filepath.Rel(dir, path)
 		for row, mark := range rows {
 			if ok, _ := filepath.Match(row, filepath.ToSlash(name)); ok {
@@ -107,9 +110,7 @@ func TestEveryFormatCarriesItsVersion(t *testing.T) {
 				return err
 			}
 		}
-		if len(data) > 0 {
-			t.Errorf("%s is in no row of the table of versions in docs/contributing/formats.md: what tells its format from the next one?", name)
-		}
+		t.Errorf("%s is in no row of the table of versions in docs/contributing/formats.md: what tells its format from the next one?", name)
 		return err
 	})
 	if err != nil {
