@@ -218,12 +218,14 @@ func (b *browser) checkLayout(name string) {
 	}
 }
 
-// clickChart uses the mouse at the newest time of a chart.
+// clickChart uses the mouse at the newest time of a chart. A chart follows a change of the window's width a frame later.
 func (b *browser) clickChart(series string) {
 	b.t.Helper()
 	var at proto.Point
 	text := b.await(`^\d+ \d+$`, `series => {
-		const box = document.querySelector("[data-series=" + series + "] .u-over").getBoundingClientRect()
+		const plot = document.querySelector("[data-series=" + series + "] .plot")
+		if (plot.querySelector(".u-wrap").clientWidth !== plot.clientWidth) return "resizing"
+		const box = plot.querySelector(".u-over").getBoundingClientRect()
 		return Math.round(box.right - 2) + " " + Math.round(box.top + 10)
 	}`, series)
 	_, err := fmt.Sscan(text, &at.X, &at.Y)
