@@ -97,10 +97,10 @@ func TestEveryFormatCarriesItsVersion(t *testing.T) {
 			return err
 		}
 		data, err := os.ReadFile(path)
-		if len(data) == 0 { // it has no format
+		name, _ := filepath.Rel(dir, path)
+		if isStamp := filepath.ToSlash(name) == "worker/unrecorded" && len(data) == 0; isStamp { // only its modification time counts
 			return err
 		}
-		name, _ := filepath.Rel(dir, path)
 		for row, mark := range rows {
 			if ok, _ := filepath.Match(row, filepath.ToSlash(name)); ok {
 				met[row] = true
@@ -110,7 +110,9 @@ func TestEveryFormatCarriesItsVersion(t *testing.T) {
 				return err
 			}
 		}
-		t.Errorf("%s is in no row of the table of versions in docs/contributing/formats.md: what tells its format from the next one?", name)
+		if len(data) > 0 {
+			t.Errorf("%s is in no row of the table of versions in docs/contributing/formats.md: what tells its format from the next one?", name)
+		}
 		return err
 	})
 	if err != nil {

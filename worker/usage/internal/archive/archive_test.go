@@ -170,10 +170,12 @@ func TestLossesAreReported(t *testing.T) {
 		a.cfg.HasRoom = func() bool { return false }
 		a.AddInterval(interval(monday, 1))
 		expect(1, "nothing is being recorded: the disk is nearly full")
-		a = open(dir)
-		a.Maintain(monday)
+		a.cfg.HasRoom = func() bool { return true }
 		a.AddInterval(interval(monday, 1))
 		const gap = "figures and requests from before 2026-03-09T00:01:00Z may be missing, because the disk was nearly full or could not be written"
+		expect(2, gap)
+		a = open(dir)
+		a.Maintain(monday)
 		expect(2, gap)
 		if later := figures(t, a, monday.Add(time.Hour), time.Hour, time.Hour); len(later.Warnings) > 0 {
 			t.Errorf("after the gap: %q", later.Warnings)
