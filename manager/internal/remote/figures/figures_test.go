@@ -150,6 +150,18 @@ func TestAStackKeepsTheFiguresOfItsRemovedServices(t *testing.T) {
 	}
 }
 
+func TestRemovedServicesCountTowardsTheLimitOfASelection(t *testing.T) {
+	web, _ := statetest.Service("web", 1, statetest.InStack("shop"))
+	shop := &state.Stack{Name: "shop"}
+	for i := range maxServices {
+		shop.Members = append(shop.Members, state.StackMember{ID: fmt.Sprint("old", i)})
+	}
+	_, got, err := selectServices(statetest.New(web, shop).View(), "shop", nil)
+	if err != nil || len(got.ServiceIDs) != maxServices || got.ServiceIDs[0] != "web" {
+		t.Errorf("%d services, %v", len(got.ServiceIDs), err)
+	}
+}
+
 func TestRequestsOfAllProxiesAreMergedByTime(t *testing.T) {
 	logs := cannedNodes[usage.RequestLog]{}
 	for i := range usage.MaxLogEntries + 2 {

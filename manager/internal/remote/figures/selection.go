@@ -33,7 +33,7 @@ func selectServices(v *state.View, stack string, refs []string) ([]*state.Servic
 	}
 	if len(refs) == 0 {
 		former := slices.Sorted(maps.Keys(formerServices(v, stack)))
-		selection.ServiceIDs = append(selection.ServiceIDs, former[:min(len(former), maxServices)]...)
+		selection.ServiceIDs = append(selection.ServiceIDs, former[:min(len(former), maxServices-len(services))]...)
 	}
 	return services, selection, nil
 }
