@@ -7,3 +7,10 @@ type BuiltImage struct {
 	Current []string `json:",omitempty"`
 	Earlier []string `json:",omitempty"`
 }
+
+// MissingImage is a built image that no reachable node has. Its revision cannot be restored.
+type MissingImage struct {
+	Revision uint64 // of the stack or service that was asked for
+	Service  string // its name
+	ID       string
+}

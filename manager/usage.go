@@ -17,6 +17,9 @@ func (c *nodeClient) usageHandlers() authz.Handlers {
 		"GET /shoal/v1/usage/nodes": serveUsage(c, func(nodes top.Nodes, v *state.View, r *http.Request) ([]usage.NodeUsage, error) {
 			return nodes.OfNodes(r.Context(), v, r.URL.Query()["node"])
 		}),
+		"GET /shoal/v1/usage/disks": serveUsage(c, func(nodes top.Nodes, v *state.View, r *http.Request) ([]usage.NodeSpace, error) {
+			return nodes.SpaceOfNodes(r.Context(), v, r.URL.Query()["node"])
+		}),
 		"GET /shoal/v1/usage/services": serveUsage(c, func(nodes top.Nodes, v *state.View, r *http.Request) ([]usage.ServiceUsage, error) {
 			return nodes.OfServices(r.Context(), v, r.URL.Query()["service"])
 		}),

@@ -14,12 +14,19 @@ type Image struct {
 	Names []string `json:"names,omitempty"` // with a tag or a digest
 	// BuiltID is set for a copy from another node. It is the ID on the node that built the image.
 	BuiltID string `json:"builtID,omitempty"`
+	// LowSpace lets the leader also return a last copy, and an image that only old revisions use.
+	// It lists those of revisions last, in the order in which they should be removed.
+	LowSpace bool `json:"lowSpace,omitempty"`
 }
 
 // ImageInventory has the IDs of a node's images.
 type ImageInventory struct {
-	Permanent   []string `json:"permanent,omitempty"` // shoal never removes them
+	Permanent   []string `json:"permanent,omitempty"` // originals, and those that are not shoal's
 	Collectable []string `json:"collectable,omitempty"`
+	// Aliases are the IDs that copies have on the nodes that built them, where the image stores differ.
+	Aliases []string `json:"aliases,omitempty"`
+	// Complete means that the node has no image that is not listed. Older nodes leave out the aliases.
+	Complete bool `json:"complete,omitempty"`
 }
 
 // The calls that transfer a built image. Each path is followed by the image's ID.

@@ -105,6 +105,8 @@ func requests(t *testing.T) map[string]error {
 		"GET /shoal/v1/stacks/shop":                          errOf(c.InspectStack(ctx, "shop")),
 		"POST /shoal/v1/stacks/shop":                         errOf(c.DeployStack(ctx, "shop", stackspec.Deploy{})),
 		"DELETE /shoal/v1/stacks/shop":                       c.RemoveStack(ctx, "shop"),
+		"GET /shoal/v1/stacks/shop/missing-images":           errOf(c.ListMissingStackImages(ctx, "shop")),
+		"GET /shoal/v1/services/web/missing-images":          errOf(c.ListMissingServiceImages(ctx, "web")),
 		"GET /shoal/v1/stacks/shop/revisions":                errOf(c.StackRevisions(ctx, "shop")),
 		"POST /shoal/v1/stacks/shop/rollback?plan=true&to=2": errOf(c.RollbackStack(ctx, "shop", client.RollbackStackOptions{To: 2, Plan: true})),
 		"POST /shoal/v1/secrets/a/set":                       errOf(c.SetSecret(ctx, "a", nil)),

@@ -168,3 +168,13 @@ func (r *reportingReader) Read(p []byte) (int, error) {
 	r.report(r.state)
 	return n, err
 }
+
+// ListMissingServiceImages returns the images that keep revisions of a service from being restored.
+func (c *Client) ListMissingServiceImages(ctx context.Context, ref string) ([]api.MissingImage, error) {
+	return get[[]api.MissingImage](ctx, c, objectPath("services", ref)+"/missing-images")
+}
+
+// ListMissingStackImages returns the images that keep revisions of a stack from being restored.
+func (c *Client) ListMissingStackImages(ctx context.Context, name string) ([]api.MissingImage, error) {
+	return get[[]api.MissingImage](ctx, c, objectPath("stacks", name)+"/missing-images")
+}

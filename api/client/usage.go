@@ -12,6 +12,11 @@ func (c *Client) NodeUsage(ctx context.Context, refs ...string) ([]usage.NodeUsa
 	return get[[]usage.NodeUsage](ctx, c, prefix+"/usage/nodes?"+url.Values{"node": refs}.Encode())
 }
 
+// NodeDiskUsage returns what occupies the disks of the given nodes, or of all. Nodes measure it for the call.
+func (c *Client) NodeDiskUsage(ctx context.Context, refs ...string) ([]usage.NodeSpace, error) {
+	return get[[]usage.NodeSpace](ctx, c, prefix+"/usage/disks?"+url.Values{"node": refs}.Encode())
+}
+
 // ServiceUsage returns the current usage of the given services, or of all, with suggested reservations.
 func (c *Client) ServiceUsage(ctx context.Context, refs ...string) ([]usage.ServiceUsage, error) {
 	return get[[]usage.ServiceUsage](ctx, c, prefix+"/usage/services?"+url.Values{"service": refs}.Encode())

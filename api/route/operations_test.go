@@ -116,6 +116,12 @@ func operations() map[string]operation {
 		}},
 		"GET /nodes/{id}/maintenance":  {id: "NodeInspectMaintenance", summary: "Show what a reboot would stop", out: api.Maintenance{}},
 		"POST /nodes/{id}/maintenance": {id: "NodeStartMaintenance", summary: "Move the tasks that can run on other nodes"},
+		"GET /services/{id}/missing-images": {
+			id: "ServiceListMissingImages", summary: "List the built images of a service's revisions that no node has", out: []api.MissingImage{},
+		},
+		"GET /stacks/{name}/missing-images": {
+			id: "StackListMissingImages", summary: "List the built images of a stack's revisions that no node has", out: []api.MissingImage{},
+		},
 		"GET /nodes/{id}/last-image-copies": {
 			id: "NodeListLastImageCopies", summary: "List the built images that no other node has", out: []api.BuiltImage{},
 		},

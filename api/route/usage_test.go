@@ -26,6 +26,9 @@ func usageOperations() map[string]operation {
 		"GET /usage/nodes": {id: "NodeUsage", summary: "Show the CPU and memory usage of nodes", out: []usage.NodeUsage{}, params: params{
 			query("node", names, "Node names or IDs. Defaults to all nodes."),
 		}},
+		"GET /usage/disks": {id: "NodeDiskUsage", summary: "Show what occupies the disks of nodes", out: []usage.NodeSpace{}, params: params{
+			query("node", names, "Node names or IDs. Defaults to all nodes."),
+		}},
 		"GET /usage/services": {id: "ServiceUsage", summary: "Show the CPU and memory usage of services and their tasks", out: []usage.ServiceUsage{}, params: params{
 			query("service", names, "Service names or IDs. Defaults to all services."),
 		}},

@@ -682,6 +682,16 @@ components:
         Standby:
           type: boolean
       type: object
+    api.MissingImage:
+      properties:
+        ID:
+          type: string
+        Revision:
+          format: int64
+          type: integer
+        Service:
+          type: string
+      type: object
     api.MovableVolume:
       properties:
         Budget:
@@ -5239,6 +5249,17 @@ components:
         Tasks:
           $ref: '#/components/schemas/usage.TaskFigures'
       type: object
+    usage.NodeSpace:
+      properties:
+        Error:
+          type: string
+        ID:
+          type: string
+        Name:
+          type: string
+        Space:
+          $ref: '#/components/schemas/usage.Space'
+      type: object
     usage.NodeUsage:
       properties:
         Capacity:
@@ -5458,6 +5479,47 @@ components:
             $ref: '#/components/schemas/usage.TaskUsage'
           nullable: true
           type: array
+      type: object
+    usage.Space:
+      properties:
+        BuildCache:
+          format: int64
+          type: integer
+        Containers:
+          format: int64
+          type: integer
+        Disks:
+          items:
+            $ref: '#/components/schemas/usage.Disk'
+          nullable: true
+          type: array
+        ForeignBuildCache:
+          format: int64
+          type: integer
+        ForeignImages:
+          format: int64
+          type: integer
+        ImagesInUse:
+          format: int64
+          type: integer
+        ImagesKept:
+          format: int64
+          type: integer
+        ImagesReclaimable:
+          format: int64
+          type: integer
+        Other:
+          format: int64
+          type: integer
+        SavedLogs:
+          format: int64
+          type: integer
+        State:
+          format: int64
+          type: integer
+        Volumes:
+          format: int64
+          type: integer
       type: object
     usage.TaskFigures:
       properties:
@@ -9456,6 +9518,38 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/services/{id}/missing-images:
+    get:
+      operationId: ServiceListMissingImages
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/api.MissingImage'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the built images of a service's revisions that no node has
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: get
   /shoal/v1/services/{id}/pause:
     post:
       operationId: ServicePause
@@ -9823,6 +9917,38 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/stacks/{name}/missing-images:
+    get:
+      operationId: StackListMissingImages
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/api.MissingImage'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the built images of a stack's revisions that no node has
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: get
   /shoal/v1/stacks/{name}/promote:
     post:
       operationId: StackPromote
@@ -10196,6 +10322,40 @@ paths:
         - client
         - manager
       x-verb: update
+  /shoal/v1/usage/disks:
+    get:
+      operationId: NodeDiskUsage
+      parameters:
+        - description: Node names or IDs. Defaults to all nodes.
+          in: query
+          name: node
+          schema:
+            items:
+              type: string
+            type: array
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/usage.NodeSpace'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Show what occupies the disks of nodes
+      tags:
+        - nodes
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: list
   /shoal/v1/usage/figures:
     get:
       operationId: Figures

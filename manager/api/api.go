@@ -241,6 +241,7 @@ func (a *API) Routes() []Route {
 	a.addVolumeOperationRoutes(add)
 	a.addJobRoutes(add)
 	a.addStackRoutes(add)
+	a.addMissingImageRoutes(add)
 	a.addReleaseRoutes(add)
 	a.addTokenRoutes(add)
 	a.addNotifyRoutes(add)
