@@ -17,6 +17,7 @@ import (
 	"shoal/internal/httperr"
 	"shoal/internal/imagearchive"
 	"shoal/worker/engine"
+	"shoal/worker/executor"
 	"shoal/worker/usage"
 )
 
@@ -36,7 +37,7 @@ func (w *Worker) Prepull(_ http.ResponseWriter, r *http.Request) error {
 	if err := json.NewDecoder(io.LimitReader(r.Body, maxPrepullBytes)).Decode(&image); err != nil {
 		return apierr.Invalid("invalid image request: %v", err)
 	}
-	if image.Policy == "" && w.lowOnImageSpace() {
+	if image.Policy == "" && w.spareImageSpace() < 0 {
 		return apierr.Precondition("the engine's disk is nearly full")
 	}
 	return w.executor.Prepull(r.Context(), image)
@@ -108,11 +109,43 @@ func (w *Worker) imageExpiry() time.Duration {
 	return w.cfg.ImageExpiry
 }
 
-func (w *Worker) lowOnImageSpace() bool {
+// spareImageSpace returns the free bytes of the engine's disk above the threshold.
+func (w *Worker) spareImageSpace() int64 {
+	const unlimited = 1 << 60
 	docker, ok := w.engine.(*engine.Engine)
-	if !ok {
-		return false
+	if !ok || w.cfg.ImageGCFree == 0 {
+		return unlimited
 	}
 	disks := usage.Disks(docker.LastDataRoot())
-	return len(disks) > 0 && disks[0].Free < disks[0].Total/100*w.cfg.ImageGCFree
+	if len(disks) == 0 {
+		return unlimited
+	}
+	return disks[0].Free - disks[0].Total/100*w.cfg.ImageGCFree
+}
+
+// vacateImage removes the containers of an image if all belong to ended tasks, which keep them only as history.
+func (w *Worker) vacateImage(ctx context.Context, imageID string) error {
+	docker, ok := w.engine.(*engine.Engine)
+	if !ok {
+		return nil
+	}
+	containers, err := docker.ContainersOf(ctx, imageID)
+	if err != nil {
+		return err
+	}
+	for _, c := range containers {
+		taskID := c.Labels[executor.TaskLabel]
+		isTask := taskID != "" && c.Labels[executor.ClusterLabel] == w.cfg.ClusterID
+		if !isTask || c.State == engine.Running || w.held.wanted(taskID) {
+			return nil
+		}
+	}
+	trashing := trashingEngine{Engine: docker, volumes: w.volumes}
+	for _, c := range containers {
+		w.saveLog(ctx, c.ID)
+		if err := trashing.Remove(ctx, c.ID); err != nil && !errdefs.IsNotFound(err) {
+			return err
+		}
+	}
+	return nil
 }

@@ -48,7 +48,7 @@ func (w *Worker) newTaskEngine() Engine {
 	}
 	w.images = imagegc.New(imagegc.Config{
 		Engine: docker, File: filepath.Join(w.cfg.Dir, "images.json"), Unused: w.cfg.UnusedImages, Log: w.log,
-		Low: w.lowOnImageSpace, Expiry: w.imageExpiry(),
+		Spare: w.spareImageSpace, Vacate: w.vacateImage, Expiry: w.imageExpiry(),
 	})
 	w.exports = imageexport.New(func(ctx context.Context, id string) (*imagearchive.Archive, error) {
 		return spoolImage(ctx, docker, id)

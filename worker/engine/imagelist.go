@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/image"
@@ -15,7 +16,8 @@ import (
 type ListedImage struct {
 	ID            string
 	Tags, Digests []string
-	ParentID      string // set for images of the classic builder
+	ParentID      string    // set for images of the classic builder
+	Created       time.Time // in whole seconds
 }
 
 // Images lists all images.
@@ -24,19 +26,34 @@ func (e *Engine) Images(ctx context.Context) ([]ListedImage, error) {
 	list := make([]ListedImage, len(all))
 	// Older engines list a placeholder, and the containerd store lists digests among the tags.
 	noTag := func(name string) bool { return name == "<none>:<none>" || strings.Contains(name, "@") }
+	noDigest := func(name string) bool { return name == "<none>@<none>" }
 	for i, s := range all {
-		list[i] = ListedImage{ID: s.ID, Tags: slices.DeleteFunc(s.RepoTags, noTag), Digests: s.RepoDigests, ParentID: s.ParentID}
+		list[i] = ListedImage{
+			ID: s.ID, Tags: slices.DeleteFunc(s.RepoTags, noTag), Digests: slices.DeleteFunc(s.RepoDigests, noDigest),
+			ParentID: s.ParentID, Created: time.Unix(s.Created, 0),
+		}
+	}
+	return list, kind(err)
+}
+
+// ContainersOf returns the containers of an image, running or not.
+func (e *Engine) ContainersOf(ctx context.Context, imageID string) (list []Summary, _ error) {
+	containers, err := e.client().ContainerList(ctx, container.ListOptions{All: true})
+	for _, c := range containers {
+		if c.ImageID == imageID {
+			list = append(list, summarize(c))
+		}
 	}
 	return list, kind(err)
 }
 
 // RemoveUnusedImage removes an image with its tags. It returns ErrConflict if any container uses it.
 func (e *Engine) RemoveUnusedImage(ctx context.Context, img ListedImage) error {
-	containers, err := e.client().ContainerList(ctx, container.ListOptions{All: true})
+	containers, err := e.ContainersOf(ctx, img.ID)
 	if err != nil {
-		return kind(err)
+		return err
 	}
-	if slices.ContainsFunc(containers, func(c container.Summary) bool { return c.ImageID == img.ID }) {
+	if len(containers) > 0 {
 		return apierr.Conflict("image %s is used by a container", img.ID)
 	}
 	// Without force, the engine removes an image by ID only if it has at most one tag.

@@ -15,6 +15,8 @@ func expiryPeriod(expiry time.Duration) time.Duration {
 
 // expire removes the images that no kept revision has used for Config.Expiry, even their last copies.
 func (c *Collector) expire(ctx context.Context) error {
+	c.collecting.Lock()
+	defer c.collecting.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	for {
@@ -57,12 +59,14 @@ func (c *Collector) findExpired(ctx context.Context) ([]engine.ListedImage, erro
 	defer c.mu.Unlock()
 	now := time.Now()
 	changed := c.noteUnusedLocked(unused, now)
+	children := countChildren(all)
 	images = slices.DeleteFunc(images, func(img engine.ListedImage) bool {
 		since := c.records[img.ID].UnusedSince
-		return since.IsZero() || now.Sub(since) < c.cfg.Expiry
+		isExpired := !since.IsZero() && now.Sub(since) >= c.cfg.Expiry
+		return !isExpired || children[img.ID] > 0
 	})
 	for _, img := range images {
-		changed = c.adoptParentLocked(img, all) || changed
+		changed = c.expireParentLocked(img) || changed
 	}
 	if changed {
 		c.saveLocked()
@@ -75,7 +79,8 @@ func (c *Collector) noteUnusedLocked(unused []string, now time.Time) (changed bo
 	for id, r := range c.records {
 		_, wasNeeded := c.used.Load(id)
 		isUnused := slices.Contains(unused, id) && !wasNeeded
-		if isUnused != r.UnusedSince.IsZero() {
+		isCache := isUnused && r.isStep() // later builds may use it, so it expires only with an image
+		if isCache || isUnused != r.UnusedSince.IsZero() {
 			continue
 		}
 		r.UnusedSince = time.Time{}
@@ -88,16 +93,13 @@ func (c *Collector) noteUnusedLocked(unused []string, now time.Time) (changed bo
 	return changed
 }
 
-// adoptParentLocked records the unnamed image that the classic builder has left for the previous step
-// of a build. The engine's own pruning is not used, because that image could be a kept revision's.
-func (c *Collector) adoptParentLocked(img engine.ListedImage, all []engine.ListedImage) bool {
-	isStep := func(other engine.ListedImage) bool {
-		return other.ID == img.ParentID && len(other.Tags) == 0 && len(other.Digests) == 0
-	}
-	if _, isRecorded := c.records[img.ParentID]; isRecorded || !slices.ContainsFunc(all, isStep) {
+// expireParentLocked lets the previous step of a build expire with its image.
+func (c *Collector) expireParentLocked(img engine.ListedImage) (changed bool) {
+	parent, isRecorded := c.records[img.ParentID]
+	if !isRecorded || !parent.isStep() || !parent.UnusedSince.IsZero() {
 		return false
 	}
-	child := c.records[img.ID]
-	c.records[img.ParentID] = record{At: child.At, Original: true, UnusedSince: child.UnusedSince}
+	parent.UnusedSince = c.records[img.ID].UnusedSince
+	c.records[img.ParentID] = parent
 	return true
 }

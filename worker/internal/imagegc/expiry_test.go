@@ -79,9 +79,9 @@ func TestUploadIsKeptOnAFullDiskAndKnownOnlyToItsStack(t *testing.T) {
 		t.Fatal(err)
 	}
 	c = New(c.cfg)
-	c.cfg.Low = func() bool { return true }
+	c.cfg.Spare = func() int64 { return -1 }
 	c.cfg.Unused = func(context.Context, []assignment.Image) ([]string, error) { return []string{"uploaded"}, nil }
-	err := c.collect(t.Context())
+	err := c.collect(t.Context(), 0)
 	if inventory, _ := c.Inventory(t.Context()); err != nil || !slices.Contains(inventory.Permanent, "uploaded") {
 		t.Errorf("inventory %v, %v", inventory, err)
 	}

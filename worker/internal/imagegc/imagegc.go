@@ -1,5 +1,5 @@
-// Package imagegc records the images that shoal puts on a node. It removes those that the
-// leader confirms to be unused, when disk space is low or when they have expired.
+// Package imagegc records and tags the images that shoal puts on a node, and records its build cache.
+// It removes what the leader confirms to be dispensable, when disk space is low or when it has expired.
 package imagegc
 
 import (
@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	checkEvery = 15 * time.Second
-	// restFor limits the load that a node with a permanently full disk puts on the leader.
-	restFor     = 5 * time.Minute
+	checkEvery = time.Second // it costs one system call, and a build can write quickly
+	// maxRest limits the load that a node with a permanently full disk puts on the leader.
+	maxRest     = 5 * time.Minute
 	callTimeout = time.Minute
 )
 
@@ -34,13 +34,19 @@ type Engine interface {
 	Image(ctx context.Context, ref string) (engine.Image, error)
 	Images(ctx context.Context) ([]engine.ListedImage, error)
 	RemoveUnusedImage(ctx context.Context, img engine.ListedImage) error
+	Tag(ctx context.Context, id, ref string) error
+	BuildCache(ctx context.Context) ([]engine.CacheRecord, error)
+	PruneBuildCache(ctx context.Context, ids []string) error
 }
 
-// Config configures a Collector. All fields but Expiry are required.
+// Config configures a Collector. All fields but Expiry and Vacate are required.
 type Config struct {
 	Engine Engine
-	File   string      // holds the records
-	Low    func() bool // reports whether free space is below the threshold
+	File   string // holds the records; the times of builds are beside it
+	// Spare returns the free bytes above the threshold. Space is low if that is negative.
+	Spare func() int64
+	// Vacate removes the containers of ended tasks that keep an image from being removed.
+	Vacate func(ctx context.Context, imageID string) error
 	// Unused asks the leader which images may be removed.
 	Unused func(context.Context, []assignment.Image) (ids []string, err error)
 	// Expiry is how long an unused image stays; 0: until disk space is low.
@@ -50,13 +56,17 @@ type Config struct {
 
 // Collector removes unused images.
 type Collector struct {
-	cfg      Config
-	removing sync.RWMutex
-	used     sync.Map // IDs that tasks have looked up since the last collection began
-	fetching atomic.Int64
+	cfg        Config
+	collecting sync.Mutex // held during a collection or an expiry
+	removing   sync.RWMutex
+	used       sync.Map // IDs that tasks have looked up since the last collection began
+	fetching   atomic.Int64
+	building   atomic.Int64
+	hasGrown   atomic.Bool // an image or a build has taken space since the last check
 
 	mu      sync.Mutex
 	records map[string]record // by image ID
+	builds  buildLog
 }
 
 // New returns a Collector with the saved records.
@@ -72,64 +82,34 @@ func New(cfg Config) *Collector {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		cfg.Log.Warn("cannot read the list of pulled images; they will not be removed", "error", err)
 	}
+	c.loadBuilds()
 	return c
 }
 
 // Run collects images until ctx ends.
 func (c *Collector) Run(ctx context.Context) error {
-	period := checkEvery
-	if c.cfg.Expiry > 0 {
-		period = min(period, expiryPeriod(c.cfg.Expiry))
-	}
-	var restUntil, nextExpiry time.Time
-	for backoff.Pause(ctx, period) == nil {
+	var nextExpiry, restUntil time.Time
+	isTagged := false
+	rest := backoff.Backoff{Min: checkEvery, Max: maxRest}
+	for backoff.Pause(ctx, checkEvery) == nil {
+		isTagged = isTagged || c.tagRecorded(ctx) == nil
 		if c.cfg.Expiry > 0 && !time.Now().Before(nextExpiry) {
 			nextExpiry = time.Now().Add(expiryPeriod(c.cfg.Expiry))
 			if err := c.expire(ctx); err != nil && ctx.Err() == nil {
 				c.cfg.Log.Info("expired images cannot be determined", "error", err)
 			}
 		}
-		if time.Now().Before(restUntil) || !c.cfg.Low() {
-			continue
+		isLow := c.cfg.Spare() < 0
+		if c.hasGrown.Swap(false) || !isLow {
+			restUntil = time.Time{}
+			rest.Reset()
 		}
-		if err := c.collect(ctx); err != nil && ctx.Err() == nil {
-			c.cfg.Log.Warn("disk space is low, but unused images cannot be determined", "error", err)
-		}
-		if c.cfg.Low() {
-			restUntil = time.Now().Add(restFor)
+		if isLow && !time.Now().Before(restUntil) {
+			c.free(ctx, 0)
+			restUntil = time.Now().Add(rest.Next())
 		}
 	}
 	return ctx.Err()
-}
-
-func (c *Collector) collect(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	c.used.Clear() // the leader knows the revisions of the tasks that exist now
-	images, err := c.list(ctx)
-	if err != nil {
-		return err
-	}
-	images, request := c.candidates(slices.DeleteFunc(images, c.isOriginal))
-	if len(images) == 0 {
-		return nil
-	}
-	unused, err := c.cfg.Unused(ctx, request)
-	if err != nil {
-		return err
-	}
-	for _, img := range images {
-		if slices.Contains(unused, img.ID) && c.cfg.Low() && ctx.Err() == nil {
-			c.remove(ctx, img)
-		}
-	}
-	return nil
-}
-
-func (c *Collector) isOriginal(img engine.ListedImage) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.records[img.ID].Original
 }
 
 // candidates returns the recorded images that no user has tagged, oldest first.
@@ -140,18 +120,25 @@ func (c *Collector) candidates(images []engine.ListedImage) (ours []engine.Liste
 		r, recorded := c.records[img.ID]
 		if recorded && !slices.ContainsFunc(img.Tags, func(tag string) bool { return !slices.Contains(r.Names, tag) }) {
 			ours = append(ours, img)
-			request = append(request, assignment.Image{ID: img.ID, Names: slices.Concat(img.Tags, img.Digests), BuiltID: r.BuiltID})
 		}
 	}
 	slices.SortFunc(ours, func(a, b engine.ListedImage) int { return c.records[a.ID].At.Compare(c.records[b.ID].At) })
+	for _, img := range ours {
+		request = append(request, assignment.Image{ID: img.ID, Names: slices.Concat(img.Tags, img.Digests), BuiltID: c.records[img.ID].BuiltID})
+	}
 	return ours, request
 }
 
+// remove removes an image that has no children. The engine would refuse one that has, but only after it has lost its names.
 func (c *Collector) remove(ctx context.Context, img engine.ListedImage) (removed bool) {
 	c.removing.Lock()
 	defer c.removing.Unlock()
-	if _, used := c.used.Load(img.ID); used {
+	if _, used := c.used.Load(img.ID); used || c.awaitsAdoption() {
 		return false
+	}
+	img.Tags = slices.Clone(img.Tags)
+	if own := slices.Index(img.Tags, c.record(img.ID).ownTag(img.ID)); own > 0 {
+		img.Tags[0], img.Tags[own] = img.Tags[own], img.Tags[0] // the first one stays if the removal fails
 	}
 	if err := c.cfg.Engine.RemoveUnusedImage(ctx, img); err != nil {
 		if !errdefs.IsConflict(err) {
@@ -159,10 +146,19 @@ func (c *Collector) remove(ctx context.Context, img engine.ListedImage) (removed
 		}
 		return false
 	}
-	c.cfg.Log.Info("removed an unused image", "image", img.ID, "tags", img.Tags)
+	c.cfg.Log.Info("removed an image", "image", img.ID, "tags", img.Tags)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.records, img.ID)
 	c.saveLocked()
 	return true
+}
+
+// countChildren returns how many images the classic builder has built on each image.
+func countChildren(images []engine.ListedImage) map[string]int {
+	children := map[string]int{}
+	for _, img := range images {
+		children[img.ParentID]++
+	}
+	return children
 }

@@ -40,6 +40,16 @@ func (s store) RemoveUnusedImage(_ context.Context, img engine.ListedImage) erro
 	return nil
 }
 
+func (s store) Tag(_ context.Context, id, ref string) error {
+	if !slices.Contains(s[id], ref) {
+		s[id] = append(s[id], ref)
+	}
+	return nil
+}
+
+func (store) BuildCache(context.Context) ([]engine.CacheRecord, error) { return nil, nil }
+func (store) PruneBuildCache(context.Context, []string) error          { return nil }
+
 // pulled returns a restarted collector that has pulled a, b and an image that the user already had.
 func pulled(t *testing.T) (*Collector, store) {
 	t.Helper()
@@ -72,12 +82,12 @@ func TestCollect(t *testing.T) {
 		if tc.tagged != "" {
 			s[tc.tagged] = append(s[tc.tagged], "mine:1")
 		}
-		c.cfg.Low = func() bool { return len(s) > tc.room }
+		c.cfg.Spare = func() int64 { return int64(tc.room - len(s)) }
 		c.cfg.Unused = func(ctx context.Context, _ []assignment.Image) ([]string, error) {
 			_, _ = c.Use(ctx, tc.used)
 			return slices.DeleteFunc([]string{"own", "a", "b"}, func(id string) bool { return id == tc.kept }), tc.failure
 		}
-		err := c.collect(t.Context())
+		err := c.collect(t.Context(), 0)
 		if got := strings.Join(slices.Sorted(maps.Keys(s)), " "); got != tc.want || !errors.Is(err, tc.failure) {
 			t.Errorf("%s: left %q, want %q; error: %v", name, got, tc.want, err)
 		}

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"shoal/worker/engine"
 )
 
 // Upload describes an image that a client has stored on this node.
@@ -14,16 +16,24 @@ type Upload struct {
 	Layers   []string // the digests that the client has proved to know the content of
 }
 
-// Adopt records an image that was built on this node or uploaded to it, and restarts its expiry.
+// Adopt records an image that was built on this node or uploaded to it, tags it, and restarts its expiry.
 // upload is nil for a build.
 func (c *Collector) Adopt(ctx context.Context, id, name string, upload *Upload) error {
+	all, _ := c.list(ctx) // without it, only the image's steps stay unrecorded
 	img, err := c.Use(ctx, id)
 	if err != nil {
 		return err
 	}
+	c.recordOriginal(img.ID, name, upload, all)
+	c.keep(ctx, img.ID)
+	c.hasGrown.Store(true)
+	return nil
+}
+
+func (c *Collector) recordOriginal(id, name string, upload *Upload, all []engine.ListedImage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r := c.records[img.ID]
+	r := c.records[id]
 	r.Original = true
 	r.At = time.Now()
 	r.UnusedSince = time.Time{}
@@ -35,9 +45,10 @@ func (c *Collector) Adopt(ctx context.Context, id, name string, upload *Upload) 
 		r.Uploads[upload.Stack] = upload.ClientID
 		r.Layers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Layers, upload.Layers))))
 	}
-	c.records[img.ID] = r
+	c.records[id] = r
+	c.recordStepsLocked(id, all)
+	c.builds.adoptBy = time.Time{}
 	c.saveLocked()
-	return nil
 }
 
 // Uploaded returns the ID that a client's image got when it was uploaded for a stack, or "". Uploads

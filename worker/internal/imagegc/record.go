@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/distribution/reference"
@@ -21,11 +22,20 @@ type record struct {
 	At      time.Time `json:"at"`
 	// UnusedSince is when the leader first reported that no revision uses the image.
 	UnusedSince time.Time `json:"unusedSince,omitzero"`
-	// Original is set if the image was built here or uploaded. Other nodes rely on it, so it can only expire.
+	// Original is set if the image was built here or uploaded.
 	Original bool `json:"original,omitempty"`
 	// Uploads has the client's ID of the image, by the stacks that it was uploaded for.
 	Uploads map[string]string `json:"uploads,omitempty"`
 	Layers  []string          `json:"layers,omitempty"` // see Upload
+}
+
+// isStep reports whether the image is an intermediate one of the classic builder.
+func (r record) isStep() bool { return len(r.Names) == 0 && r.BuiltID == "" }
+
+func (c *Collector) record(id string) record {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.records[id]
 }
 
 // addName reports whether the name is new.
@@ -64,6 +74,8 @@ func (c *Collector) Copy(ctx context.Context, builtID string, load func() error)
 func (c *Collector) fetch(ctx context.Context, builtID string, fetch func() error, refs ...string) error {
 	c.fetching.Add(1)
 	defer c.fetching.Add(-1)
+	c.hasGrown.Store(true)
+	defer c.hasGrown.Store(true)
 	before, listErr := c.list(ctx)
 	if err := fetch(); err != nil {
 		return err
@@ -80,8 +92,11 @@ func (c *Collector) fetch(ctx context.Context, builtID string, fetch func() erro
 			r.BuiltID = builtID
 			r.At = time.Now()
 			r.UnusedSince = time.Time{}
+			r.addName(ref)
 			c.records[img.ID] = r
+			c.saveLocked()
 			c.mu.Unlock()
+			c.keep(context.WithoutCancel(ctx), img.ID)
 		}
 		c.Tagged(img.ID, ref)
 	}
@@ -139,6 +154,7 @@ func (c *Collector) Inventory(ctx context.Context) (out assignment.ImageInventor
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, img := range images {
+		out.Aliases = append(out.Aliases, aliases(img)...)
 		r, isRecorded := c.records[img.ID]
 		mayBeCopy := isRecorded || unrecorded
 		if mayBeCopy && !r.Original {
@@ -147,5 +163,16 @@ func (c *Collector) Inventory(ctx context.Context) (out assignment.ImageInventor
 			out.Permanent = append(out.Permanent, img.ID)
 		}
 	}
+	out.Complete = err == nil
 	return out, err
+}
+
+// aliases returns the other IDs under which tasks find an image.
+func aliases(img engine.ListedImage) (ids []string) {
+	for _, tag := range img.Tags {
+		if hex, isAlias := strings.CutPrefix(tag, engine.Alias("")); isAlias && "sha256:"+hex != img.ID {
+			ids = append(ids, "sha256:"+hex)
+		}
+	}
+	return ids
 }
