@@ -49,4 +49,5 @@ const (
 	ObjectRepository  ObjectType = "repository"
 	ObjectDestination ObjectType = "destination"
 	ObjectQuota       ObjectType = "quota"
+	ObjectRegistry    ObjectType = "registry"
 )

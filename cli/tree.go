@@ -25,6 +25,7 @@ import (
 	"shoal/cli/internal/command/git"
 	"shoal/cli/internal/command/provider"
 	"shoal/cli/internal/command/quota"
+	"shoal/cli/internal/command/registry"
 )
 
 // tree is every command of shoal.
@@ -47,7 +48,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 				notification.Command(s)),
 			withTopic("Security Commands",
 				token.LoginCommand(s), token.LogoutCommand(s),
-				token.Command(s), provider.Command(s), quota.Command(s), cluster.CertificateCommand(s), token.WhoamiCommand(s), cluster.CACommand(s), cluster.UnlockCommand(s), cluster.UnlockKeyCommand(s), cluster.AuditCommand(s)),
+				token.Command(s), provider.Command(s), registry.Command(s), quota.Command(s), cluster.CertificateCommand(s), token.WhoamiCommand(s), cluster.CACommand(s), cluster.UnlockCommand(s), cluster.UnlockKeyCommand(s), cluster.AuditCommand(s)),
 			withTopic("Backup and Recovery Commands",
 				cluster.BackupCommand(s), cluster.RestoreCommand(s), cluster.RecoverCommand(s)),
 			withTopic("Other Commands",

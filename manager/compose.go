@@ -83,7 +83,8 @@ func (m *Manager) composeLeader(store apiStore) (err error) {
 		Peers: m.quorum.Peers, AwaitPeers: m.store.AwaitFirstContacts, RoleWaits: m.membership.WaitsFor, CheckLevel: m.levels.checkLevel,
 		Tokens: m.tokens, RotateTokens: rotateTokens, LateToken: lateToken, Reconfigure: m.ca.Reconfigure, SignUser: m.ca.SignUser,
 		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
-		Distribution: m.cfg.Distribution, Witness: containers.Ask, Nodes: m.nodes.byID, Images: m.nodes.imageInventory,
+		Distribution: m.cfg.Distribution, RegistryLogin: m.cfg.RegistryLogin,
+		Witness: containers.Ask, Nodes: m.nodes.byID, Images: m.nodes.imageInventory,
 	})
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"shoal/api/assignment"
+	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/internal/noderpc"
 	"shoal/manager/image"
@@ -63,5 +64,9 @@ func (c *nodeClient) imageInventory(ctx context.Context, nodeID string) (assignm
 }
 
 func (c *nodeClient) prepull(ctx context.Context, nodeID string, request assignment.Prepull) error {
+	v := c.store.View()
+	if s := v.ServiceByName(request.Service); s != nil && request.ImageID == "" {
+		request.Auth = v.RegistryAuth(s.Spec.Labels[stackspec.Label], request.Image, request.Auth)
+	}
 	return noderpc.Send(ctx, c.byID.RoundTrip, noderpc.Post(nodeID, assignment.PrepullPath, request))
 }

@@ -53,6 +53,8 @@ type Config struct {
 	// Distribution asks the registry of an image what it has, for clients that
 	// leave that to the managers; nil: none is asked.
 	Distribution func(ctx context.Context, image, auth string) (registry.DistributionInspect, error)
+	// RegistryLogin returns errdefs.ErrUnauthenticated if a registry rejects credentials; nil: the cluster stores no logins.
+	RegistryLogin func(ctx context.Context, credentials registry.AuthConfig) error
 	// Dead reports whether gossip calls a node dead; nil: it never does.
 	Dead func(nodeID string) bool
 	// HasLostAddress reports whether the host no longer has Addr. Optional.

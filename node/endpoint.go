@@ -57,7 +57,7 @@ func (n *Node) endpoints() authz.Handlers {
 		"POST " + api.ImageUploadPath:              serveImages(n, n.uploadImage),
 		"POST " + api.ImageOfferPath:               serveImages(n, offerImage),
 		"POST " + api.ImageAdoptPath:               serveImages(n, adoptImage),
-		"GET /distribution/":                       n.engine.InspectDistribution,
+		"GET /distribution/":                       n.inspectDistribution,
 		"/":                                        n.passThrough,
 	}
 	login := n.limitedLogin()

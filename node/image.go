@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"strings"
+
+	"github.com/docker/docker/api/types/registry"
 
 	"shoal/api/access"
 	"shoal/api/stackspec"
@@ -44,6 +47,23 @@ func serveImages[T any](n *Node, handle imageHandler[T]) http.HandlerFunc {
 		}
 		wire.WriteJSON(w, response)
 	})
+}
+
+// inspectDistribution resolves a tag with the login that covers the stack in the query, if the caller may deploy that.
+func (n *Node) inspectDistribution(w http.ResponseWriter, r *http.Request) {
+	mgr := n.manager()
+	if mgr == nil {
+		n.engine.InspectDistribution(w, r)
+		return
+	}
+	stack := r.URL.Query().Get("stack")
+	if rights := authz.CallerOf(r.Context()).Rights; rights != nil && !rights.CanDeploy(stack) {
+		stack = ""
+	}
+	name := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, "/distribution/"), "/json")
+	r = r.Clone(r.Context())
+	r.Header.Set(registry.AuthHeader, mgr.View().RegistryAuth(stack, name, r.Header.Get(registry.AuthHeader)))
+	n.engine.InspectDistribution(w, r)
 }
 
 func offerImage(own *worker.Worker, rights access.Rights, r *http.Request) (stackspec.ImageOfferResponse, error) {

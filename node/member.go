@@ -279,9 +279,10 @@ func (m *member) newManager(ctx context.Context, registry *prometheus.Registry) 
 	return manager.New(manager.Config{
 		Dir: m.cfg.dir().RaftDir(), BackupDir: m.cfg.dir().BackupDir(), Addr: m.record.Load().Advertise, Key: m.key, Credential: m.credential.Load(),
 		Raft: m.doors.Share(listener.ProtocolRaft), Dial: m.dial, DialNode: m.dialNode, DialPeer: m.dialNodeID,
-		Dead:         func(id string) bool { return m.gossip.Presence(id).Presence == gossip.Dead },
-		Distribution: m.node.engine.ResolveImage,
-		Version:      m.cfg.Version, Level: m.cfg.Level, Tune: m.cfg.TuneStore,
+		Dead:          func(id string) bool { return m.gossip.Presence(id).Presence == gossip.Dead },
+		Distribution:  m.node.engine.ResolveImage,
+		RegistryLogin: m.node.engine.RegistryLogin,
+		Version:       m.cfg.Version, Level: m.cfg.Level, Tune: m.cfg.TuneStore,
 		Admission: func() (raftstore.Admission, error) {
 			return m.admission(ctx, func(err error) { m.log.Info("waiting for the leader to admit this manager", "error", err) })
 		},

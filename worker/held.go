@@ -80,9 +80,13 @@ func (h *held) memory() memory {
 			at[key] = i
 			m.Specs = append(m.Specs, *t.Spec)
 			m.Specs[i].RegistryAuth = ""
+			m.Specs[i].ContainerAuth = nil
 		}
 		if assignment.NeedsImage(t.Desired, t.Status.State) && t.Spec.RegistryAuth != "" {
 			m.Specs[i].RegistryAuth = t.Spec.RegistryAuth
+		}
+		if assignment.NeedsImage(t.Desired, t.Status.State) && t.Spec.ContainerAuth != nil {
+			m.Specs[i].ContainerAuth = t.Spec.ContainerAuth
 		}
 	}
 	return m

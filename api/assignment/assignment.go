@@ -139,10 +139,12 @@ type Spec struct {
 	Task          swarm.TaskSpec     `json:"task"`
 	Run           *runspec.Spec      `json:"run,omitempty"`       // what Task cannot say
 	HostPorts     []swarm.PortConfig `json:"hostPorts,omitempty"` // host-mode ports to publish
-	// RegistryAuth is the X-Registry-Auth value that came with the service. It
+	// RegistryAuth is the X-Registry-Auth value for the main image. It
 	// comes only with a task that is still to be prepared, if need be in a second
 	// copy of the spec. It is a secret: never log it.
 	RegistryAuth string `json:"registryAuth,omitempty"`
+	// ContainerAuth has the cluster's logins for init containers and sidecars, by registry. It is sent and kept like RegistryAuth.
+	ContainerAuth map[string]string `json:"containerAuth,omitempty"`
 	// LogOwner is recorded with the logs of the tasks.
 	LogOwner tasklog.Owner `json:"logOwner,omitzero"`
 }

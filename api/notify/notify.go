@@ -46,6 +46,7 @@ const (
 	TwoWriters        Kind = "volume.two_writers"
 	AccessUnconfirmed Kind = "access.unconfirmed"
 	QuotaExceeded     Kind = "quota.exceeded"
+	RegistryFailing   Kind = "registry.failing"
 )
 
 // Severity says how urgent a problem is.

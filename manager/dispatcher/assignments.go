@@ -160,8 +160,11 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 			if t.Outdated {
 				task.Revision = 0
 			} else if full, had := sent[key]; !had || pulls[key] && !full {
-				sent[key] = pulls[key] || r.RegistryAuth == ""
+				sent[key] = pulls[key] || !hasCredentials(v, r)
 				spec := specOf(r.Effective(), pulls[key])
+				if pulls[key] {
+					addLogins(v, &spec)
+				}
 				spec.LogOwner = logOwner(v, r)
 				line.Specs = append(line.Specs, withPortProbe(spec, v.Service(t.ServiceID), v.Node(t.NodeID)))
 			}

@@ -54,6 +54,7 @@ type mail struct {
 	keys     bool
 	trust    bool
 	role     bool
+	logins   bool // the credentials in the specs that were sent are outdated
 	ack      uint64
 	fabric   fabricMail
 }
@@ -159,6 +160,9 @@ func (h *hub) advance(v *state.View) {
 	h.fabricLocked(events)
 	if slices.ContainsFunc(events, affectsProxies) {
 		h.proxiesLocked()
+	}
+	if slices.ContainsFunc(events, changesLogin) {
+		h.loginsLocked()
 	}
 	h.releaseLocked(h.ramp.advance(v, events))
 	if n.cluster {
@@ -414,6 +418,9 @@ func (h *hub) take(s *session) assignment.Down {
 	}
 	for _, id := range m.ended {
 		touched[id] = true
+	}
+	if m.logins || m.full {
+		clear(s.sent)
 	}
 	m.tasks.write(v, &line, s.sent, held)
 	s.shelf.write(v, s.nodeID, &line, touched, m.full)

@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/imagespec"
 	"shoal/internal/enginerr"
 	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator/restart"
@@ -254,7 +255,8 @@ func remedy(v *state.View, t *state.Task, on string) string {
 	case reason == taskstate.ReasonSubpath, enginerr.NoSubpath.Matches(err):
 		return "create the subpath in the volume, or remove it from the mount"
 	case enginerr.LoginRequired.Matches(err):
-		return "run docker login for the registry of " + image + ", then shoal service update --with-registry-auth " + service
+		return "run docker login for the registry of " + image + ", then shoal service update --with-registry-auth " + service +
+			"; or for the whole cluster, which takes precedence: shoal registry login -u USER " + imagespec.RegistryOf(image)
 	case enginerr.NoImage.Matches(err):
 		return "check the name and tag of image " + image + " and that node " + on + " can reach its registry"
 	case enginerr.VolumeMount.Matches(err):

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distribution/reference"
 	"github.com/opencontainers/go-digest"
 
 	"shoal/api/assignment"
+	"shoal/api/imagespec"
 	"shoal/api/runspec"
 	"shoal/manager/binding"
 	"shoal/manager/query"
@@ -29,7 +29,7 @@ func Required(r *state.Revision) []assignment.Prepull {
 		}
 		image := assignment.Prepull{Service: main.Service, Image: c.Spec.Image, Platform: c.Platform}
 		image.Policy = policyOf(image, c.Pull)
-		if registryOf(image.Image) == registryOf(main.Image) { // the engine would send the credentials to any registry
+		if imagespec.RegistryOf(image.Image) == imagespec.RegistryOf(main.Image) { // the engine would send the credentials to any registry
 			image.Auth = main.Auth
 		}
 		if !slices.Contains(images, image) {
@@ -46,14 +46,6 @@ func policyOf(image assignment.Prepull, pull string) string {
 		return runspec.PullNever
 	}
 	return runspec.PullMissing
-}
-
-func registryOf(image string) string {
-	named, err := reference.ParseNormalizedNamed(image)
-	if err != nil {
-		return ""
-	}
-	return reference.Domain(named)
 }
 
 // followsData reports whether a failover or a move may bring a task with a built image to a node.

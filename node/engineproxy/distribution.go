@@ -11,7 +11,9 @@ import (
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/registry"
 
+	"shoal/internal/enginerr"
 	"shoal/internal/httperr"
+	"shoal/internal/noderpc"
 	"shoal/internal/pin"
 )
 
@@ -51,4 +53,20 @@ func (e *Proxy) checkPinnable(ctx context.Context, name, auth string) error {
 		return errdefs.ErrNotFound.WithMessage(fmt.Sprintf("image %s on this node is not known to come from Docker Hub; push it, or run 'docker pull %[1]s' to replace it", name))
 	}
 	return nil
+}
+
+// RegistryLogin has the engine check credentials. It returns errdefs.ErrUnauthenticated if the registry rejects them.
+func (e *Proxy) RegistryLogin(ctx context.Context, credentials registry.AuthConfig) error {
+	response, err := noderpc.Open(ctx, func(r *http.Request) (*http.Response, error) {
+		r.URL.Scheme = "http"
+		return e.transport.RoundTrip(r)
+	}, noderpc.Post("docker", "/auth", credentials))
+	if err == nil {
+		return response.Close()
+	}
+	// For basic authentication, the engine reports the registry's status only in the text of a 400 or 500.
+	if enginerr.RegistryDenied.Matches(err.Error()) || enginerr.LoginRequired.Matches(strings.ToLower(err.Error())) {
+		return errdefs.ErrUnauthenticated
+	}
+	return err
 }

@@ -38,6 +38,8 @@ type tables struct {
 	credentials *table[*Credential]
 	quotas      *table[*Quota]
 
+	registryLogins *table[*RegistryLogin]
+
 	gitSources   *table[*GitSource]
 	providers    *table[*Provider]
 	usedIDTokens *table[*UsedIDToken]
@@ -109,4 +111,5 @@ var kinds = []*kindInfo{
 	register(verdictKind(), func(t *tables) **table[*Verdict] { return &t.verdicts }),
 	register(reservationKind(), func(t *tables) **table[*Reservation] { return &t.reservations }),
 	register(endedProblemKind(), func(t *tables) **table[*EndedProblem] { return &t.endedProblems }),
+	register(registryLoginKind(), func(t *tables) **table[*RegistryLogin] { return &t.registryLogins }),
 }

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/assignment"
+	"shoal/api/imagespec"
 	"shoal/api/runspec"
 	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
@@ -130,9 +130,11 @@ func memberSpec(t assignment.Task, c *runspec.Container, r role) *assignment.Spe
 		ServiceID: t.ServiceID, Revision: t.Revision, ServiceLabels: t.Spec.ServiceLabels, Run: c.Options(),
 		Task: swarm.TaskSpec{ContainerSpec: &own, LogDriver: t.Spec.Task.LogDriver, Resources: &swarm.ResourceRequirements{Limits: c.Limits}},
 	}
-	if registryOf(own.Image) == registryOf(main.Image) { // the engine would send the credentials to any registry
+	host := imagespec.RegistryOf(own.Image)
+	if host == imagespec.RegistryOf(main.Image) { // the engine would send the credentials to any registry
 		s.RegistryAuth = t.Spec.RegistryAuth
 	}
+	s.RegistryAuth = cmp.Or(t.Spec.ContainerAuth[host], s.RegistryAuth)
 	// Only the main image is built or resolved to a digest, and both must run the same version.
 	if tagged, _, _ := strings.Cut(main.Image, "@"); own.Image == main.Image || imageName(own.Image) == imageName(tagged) {
 		own.Image, s.Run.ImageID = main.Image, run.ImageID
@@ -148,14 +150,6 @@ func memberSpec(t assignment.Task, c *runspec.Container, r role) *assignment.Spe
 		s.Task.Networks, s.Run.Domainname, s.Run.MacAddress = t.Spec.Task.Networks, run.Domainname, run.MacAddress
 	}
 	return s
-}
-
-func registryOf(image string) string {
-	named, err := reference.ParseNormalizedNamed(image)
-	if err != nil {
-		return ""
-	}
-	return reference.Domain(named)
 }
 
 // share returns the part of an assignment that applies to the container.

@@ -13,6 +13,7 @@ import (
 	"shoal/api/client"
 	"shoal/api/jobspec"
 	"shoal/api/rollout"
+	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/internal/extension"
 	"shoal/cli/progress"
@@ -176,7 +177,7 @@ func change(ctx context.Context, s *command.Shell, apiClient *client.Client, u *
 		}
 	}
 	if u.Changed("image") && !u.noResolveImage {
-		warning = command.PinImage(ctx, apiClient, &spec.TaskTemplate, spec.RegistryAuth)
+		warning = command.PinImage(client.WithStack(ctx, spec.Labels[stackspec.Label]), apiClient, &spec.TaskTemplate, spec.RegistryAuth)
 	}
 	return warning, nil
 }

@@ -36,6 +36,7 @@ func resolveImages(ctx context.Context, s *command.Shell, api *client.Client, i 
 	if err != nil {
 		return err
 	}
+	ctx = client.WithStack(ctx, name)
 	running := map[string]swarm.ServiceSpec{}
 	for _, service := range earlier {
 		running[service.Name] = service.ServiceSpec

@@ -105,7 +105,7 @@ func (p *poll) hasImageArrived(ctx context.Context) bool {
 		if p.source.RegistrySecret != "" {
 			auth, _ = p.RegistryAuth(image) // the deploy has reported an error
 		}
-		ctx, cancel := context.WithTimeout(ctx, pin.Timeout)
+		ctx, cancel := context.WithTimeout(client.WithStack(ctx, p.source.Stack), pin.Timeout)
 		defer cancel()
 		_, err := p.api.DistributionInspect(ctx, image, auth)
 		return err == nil

@@ -98,7 +98,7 @@ func editService(ctx context.Context, r request) (outcome, error) {
 	}
 	var warnings []string
 	if r.text("image") != "" {
-		if warning := pin.Resolve(ctx, r.Client, &edited.TaskTemplate, ""); warning != "" {
+		if warning := pin.Resolve(client.WithStack(ctx, edited.Labels[stackspec.Label]), r.Client, &edited.TaskTemplate, ""); warning != "" {
 			warnings = []string{warning}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"shoal/api/access"
+	"shoal/api/imagespec"
 	"shoal/api/notify"
 	"shoal/api/quotaspec"
 	"shoal/manager/internal/rules/lineage"
@@ -19,8 +20,17 @@ func accessScenarios() []scenario {
 			c.Put(&state.Quota{Spec: quotaspec.Spec{Name: "all", Limits: quotaspec.Amounts{Tasks: tasks}}})
 		}
 	}
+	setLogin := func(failure imagespec.LoginFailure) func(*cluster) {
+		return func(c *cluster) {
+			c.Put(&state.RegistryLogin{Spec: imagespec.LoginSpec{Registry: "registry.example", Username: "deploy"}, Failure: failure})
+		}
+	}
 	return []scenario{{
 		name: "quota", kind: notify.QuotaExceeded, check: "quotas", needsLevel4: true, delay: 2 * time.Minute, raise: setQuota(1), repair: setQuota(2),
+	}, {
+		name: "refused login", kind: notify.RegistryFailing, check: "registries", needsLevel4: true,
+		raise:  setLogin(imagespec.LoginFailure{Error: "registry registry.example rejected the user name or the password", Refused: true}),
+		repair: setLogin(imagespec.LoginFailure{}),
 	}, {
 		name: "restored token", kind: notify.AccessUnconfirmed, check: "access", needsLevel4: true,
 		raise: func(c *cluster) {

@@ -75,6 +75,7 @@ func clusterKinds() []kind {
 		{name: notify.ClusterRestored, find: pastRestore, severity: warning},
 		{name: notify.AccessUnconfirmed, find: unconfirmedAccess, severity: warning, state: "unconfirmed", check: "access"},
 		{name: notify.QuotaExceeded, find: exceededQuotas, severity: warning, state: "exceeded", check: "quotas"},
+		{name: notify.RegistryFailing, find: failingLogins, severity: warning, state: "login failing", check: "registries"},
 		{name: notify.ControllerFailing, find: failingControllers, severity: warning, state: "failing", check: "controllers"},
 		{name: notify.DestinationFailing, find: failingDestinations, severity: warning, state: "failing", check: "notifications"},
 	}

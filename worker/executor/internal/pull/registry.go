@@ -117,7 +117,8 @@ func explain(err error, r Request, host string) error {
 	if !hasCredentials(r.Auth) {
 		what = "the service has no credentials for registry " + host
 	}
-	return fmt.Errorf("%w; %s: %s, then shoal service update --with-registry-auth %s", err, what, login, r.Service)
+	return fmt.Errorf("%w; %s: %s, then shoal service update --with-registry-auth %s; or for the whole cluster, which takes precedence: shoal registry login -u USER %s",
+		err, what, login, r.Service, host)
 }
 
 // hasCredentials reports whether an X-Registry-Auth value names anybody:

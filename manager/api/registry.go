@@ -1,0 +1,45 @@
+package api
+
+import (
+	"net/http"
+
+	"shoal/api/imagespec"
+	"shoal/internal/apierr"
+	"shoal/manager/internal/controllers/registrylogin"
+	"shoal/raftstore/state"
+)
+
+func (a *API) addRegistryRoutes(add func(method, pattern string, h handler)) {
+	add("GET", imagespec.LoginsPath, reader(a, func(v *state.View, _ *http.Request) ([]imagespec.Login, error) {
+		return registrylogin.List(v), nil
+	}))
+	add("POST", imagespec.LoginsPath+"/{name}", withBody(a.putRegistryLogin))
+	add("DELETE", imagespec.LoginsPath+"/{name}", a.changer(registrylogin.PlanRemoval))
+}
+
+func (a *API) putRegistryLogin(w http.ResponseWriter, r *http.Request, request imagespec.LoginRequest, body []byte) error {
+	request.Registry = pathRef(r)
+	if err := request.Validate(); err != nil {
+		return apierr.Invalid("%v", err)
+	}
+	if a.config.RegistryLogin == nil {
+		return apierr.Precondition("this manager has no engine with which to check the login")
+	}
+	before, err := a.config.Linearizable(r.Context())
+	if err != nil {
+		return err
+	}
+	registries := registrylogin.Registries{Login: a.config.RegistryLogin, Inspect: a.config.Distribution}
+	login, err := registries.Prepare(r.Context(), before, request)
+	if err != nil {
+		return err
+	}
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+		changes, err := registrylogin.PlanPut(v, login)
+		if err != nil {
+			return nil, outcome{}, err
+		}
+		response, err := encode(imagespec.Login{LoginSpec: login.Spec})
+		return changes, outcome{http.StatusOK, response}, err
+	})
+}
