@@ -100,6 +100,8 @@ type Config struct {
 	// Distribution asks the registry of an image what it has, with an
 	// X-Registry-Auth value or none; nil: no registry is asked.
 	Distribution func(ctx context.Context, image, auth string) (registry.DistributionInspect, error)
+	// RegistryLogin returns errdefs.ErrUnauthenticated if a registry rejects credentials. Optional, but it needs Distribution.
+	RegistryLogin func(ctx context.Context, credentials registry.AuthConfig) error
 	// HostNetworks returns the networks that new subnets should avoid, within a
 	// few seconds; nil: there are none.
 	HostNetworks func(context.Context) []allocator.HostNetwork
@@ -246,6 +248,7 @@ func (a *API) Routes() []Route {
 	a.addTokenRoutes(add)
 	a.addNotifyRoutes(add)
 	a.addQuotaRoutes(add)
+	a.addRegistryRoutes(add)
 	a.addLoginRoutes(add)
 	a.addGitRoutes(add)
 
