@@ -8,6 +8,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/access"
+	"shoal/api/imagespec"
 	"shoal/api/route"
 	"shoal/api/tasklog"
 	"shoal/internal/wire"
@@ -57,6 +58,7 @@ func (n *Node) endpoints() authz.Handlers {
 		"POST " + api.ImageUploadPath:              serveImages(n, n.uploadImage),
 		"POST " + api.ImageOfferPath:               serveImages(n, offerImage),
 		"POST " + api.ImageAdoptPath:               serveImages(n, adoptImage),
+		"POST " + imagespec.BuildPath:              n.withManager(buildImage),
 		"GET /distribution/":                       n.inspectDistribution,
 		"/":                                        n.passThrough,
 	}
@@ -114,6 +116,10 @@ func (n *Node) restricted(rt route.Route, unrestricted http.HandlerFunc) http.Ha
 func (n *Node) passThrough(w http.ResponseWriter, r *http.Request) {
 	if isCluster(r.URL.Path) {
 		n.cluster(w, r)
+		return
+	}
+	if isOwnBuild(r) {
+		n.guardedBuild(w, r)
 		return
 	}
 	n.engine.Original(w, r)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"shoal/api"
+	"shoal/api/imagespec"
 	"shoal/api/route"
 	"shoal/internal/httperr"
 	"shoal/internal/limit"
@@ -33,7 +34,8 @@ func (n *Node) admit(w http.ResponseWriter, r *http.Request) (done func(), ok bo
 // weigh says what counts of a request. Bodies for the engine are passed on and
 // not kept, and those over HTTP/2 are sessions.
 func weigh(r *http.Request, caller string) limit.Request {
-	ours := r.ProtoMajor < 2 && r.URL.Path != api.ImageUploadPath && (isCluster(r.URL.Path) || strings.HasPrefix(r.URL.Path, "/networks"))
+	isStream := r.URL.Path == api.ImageUploadPath || r.URL.Path == imagespec.BuildPath
+	ours := r.ProtoMajor < 2 && !isStream && (isCluster(r.URL.Path) || strings.HasPrefix(r.URL.Path, "/networks"))
 	return limit.Request{
 		Caller: caller,
 		Writes: ours && r.Method != http.MethodGet && r.Method != http.MethodHead,

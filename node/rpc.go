@@ -38,6 +38,7 @@ func (m *member) rpcs() authz.Handlers {
 		"GET " + assignment.ImagesPath:         wire.HandleJSON(m.worker.StoredImages),
 		"GET " + assignment.ImageExportPath:    m.worker.ExportImage,
 		"GET " + assignment.PathsPath:          wire.HandleJSON(m.worker.PathReport),
+		"POST " + assignment.BuildPath:         wire.Handle(m.worker.ServeBuild),
 		"POST " + assignment.PrepullPath:       wire.Handle(m.worker.Prepull),
 		"GET " + usage.Path:                    m.worker.ServeUsage,
 		"GET " + ingress.ReportPath:            wire.HandleJSON(m.worker.IngressReport),

@@ -50,6 +50,7 @@ func (w *Worker) newTaskEngine() Engine {
 		Engine: docker, File: filepath.Join(w.cfg.Dir, "images.json"), Unused: w.cfg.UnusedImages, Log: w.log,
 		Spare: w.spareImageSpace, Vacate: w.vacateImage, Expiry: w.imageExpiry(),
 	})
+	w.builder = w.newBuilder(docker)
 	w.exports = imageexport.New(func(ctx context.Context, id string) (*imagearchive.Archive, error) {
 		return spoolImage(ctx, docker, id)
 	})

@@ -32,6 +32,7 @@ import (
 	"shoal/worker/executor"
 	"shoal/worker/file"
 	"shoal/worker/ingress"
+	"shoal/worker/internal/builder"
 	"shoal/worker/internal/imageexport"
 	"shoal/worker/internal/imagegc"
 	"shoal/worker/internal/lease"
@@ -133,6 +134,7 @@ type Worker struct {
 	sampler  *usage.Sampler
 	presence *presence
 	images   *imagegc.Collector // nil with a fake engine
+	builder  *builder.Builder   // the same
 	exports  *imageexport.Cache // likewise
 	logs     *logstore.Store    // likewise
 	close    func() error       // of the engine

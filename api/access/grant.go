@@ -29,9 +29,12 @@ const (
 // Priority allows a positive scheduling priority.
 const Priority Grant = "priority"
 
+// Build allows builds on the nodes of the cluster.
+const Build Grant = "build"
+
 // HostGrants returns the grants that are not about objects.
 func HostGrants() []Grant {
-	return []Grant{HostBinds, Privileged, Capabilities, Devices, HostNamespaces, HostPorts, LogDrivers, ExternalURLs, Engine, Priority}
+	return []Grant{HostBinds, Privileged, Capabilities, Devices, HostNamespaces, HostPorts, LogDrivers, ExternalURLs, Engine, Priority, Build}
 }
 
 // Kind is a kind of object that stacks can share.

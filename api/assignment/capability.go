@@ -39,6 +39,9 @@ const CapabilityAuthPorts = "auth-ports"
 // CapabilityVolumeFiles means that the node reads single files of backups and snapshots.
 const CapabilityVolumeFiles = "volume-files"
 
+// CapabilityBuilds means that the node serves BuildPath.
+const CapabilityBuilds = "builds"
+
 // Capabilities returns what a worker of this version reports in Hello. A capability
 // is a part of a task's spec that earlier workers silently ignore. Names are stored
 // and compared across versions, so they never change.
@@ -47,7 +50,7 @@ func Capabilities() []string {
 		CapabilityCustomDNS, CapabilityReadOnlySocket, CapabilityLocalNetworks, CapabilityEndpoints, CapabilityAssignedGPUs,
 		CapabilityTraffic,
 		CapabilityNetworkPolicy, CapabilityRoutes, CapabilityPortCheck, CapabilityBackupSets,
-		CapabilityTunnelPaths, CapabilityExtendedRoutes, CapabilityAuthPorts, CapabilityVolumeFiles,
+		CapabilityTunnelPaths, CapabilityExtendedRoutes, CapabilityAuthPorts, CapabilityVolumeFiles, CapabilityBuilds,
 	}
 	for _, f := range gatedRunFields() {
 		names = append(names, f.Path)

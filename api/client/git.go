@@ -41,6 +41,11 @@ func (c *Client) SyncGitSource(ctx context.Context, stack string) error {
 	return c.call(ctx, http.MethodPost, gitSourcePath(stack)+"/sync", nil, struct{}{}, nil)
 }
 
+// RebuildGitSource is SyncGitSource with builds from the newest base images.
+func (c *Client) RebuildGitSource(ctx context.Context, stack string) error {
+	return c.call(ctx, http.MethodPost, gitSourcePath(stack)+"/rebuild", nil, struct{}{}, nil)
+}
+
 // PauseGitSource keeps a source from deploying.
 func (c *Client) PauseGitSource(ctx context.Context, stack string) error {
 	return c.call(ctx, http.MethodPost, gitSourcePath(stack)+"/pause", nil, struct{}{}, nil)

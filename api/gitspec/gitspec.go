@@ -2,6 +2,7 @@
 package gitspec
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -123,6 +124,8 @@ type Failure struct {
 	Commit Commit `json:",omitzero"`
 	Error  string
 	Since  time.Time `json:",omitzero"` // set by the cluster
+	// Digest is that of the commit's files if a build has failed. They are built again only on request.
+	Digest string `json:",omitempty" level:"5"`
 }
 
 // Status is the progress of a source.
@@ -139,6 +142,8 @@ type Status struct {
 	SyncsRequested, SyncsDone uint64 `json:",omitempty"`
 	// Generation is the request that the last update of the spec has made. That one deploys only files that have changed.
 	Generation uint64 `json:",omitempty" level:"5"`
+	// PullRequested is the last request that has asked for the newest base images.
+	PullRequested uint64 `json:",omitempty" level:"5"`
 }
 
 // IsForced reports whether the newest commit is due even if its files were deployed before.
@@ -176,6 +181,11 @@ func (s Source) Adopts() bool {
 	return s.New || hasNeverConverged
 }
 
+// IsBuilding reports whether the task of the source is building the images of the commit that is Pending.
+func (s Source) IsBuilding() bool {
+	return s.Builds() && s.Pending.Commit.Hash != "" && s.Absence == nil
+}
+
 // Absence describes a task that does not ask for the status of its source.
 type Absence struct {
 	// Task is its state, with its error if it has one.
@@ -199,6 +209,9 @@ type Report struct {
 
 // UsesSSH reports whether the URL is not one of HTTPS.
 func (s Spec) UsesSSH() bool { return !strings.HasPrefix(s.URL, "https://") }
+
+// Builds reports whether the source builds the services that have a build section.
+func (s Spec) Builds() bool { return slices.Contains(s.Grants, access.Build) }
 
 // Rights returns those of the source's token.
 func (s Spec) Rights() access.Rights {

@@ -8,6 +8,7 @@ func gitRoutes() []Route {
 		{"POST /shoal/v1/git-sources/{name}", Leader, Update, GitSources, admins()},
 		{"DELETE /shoal/v1/git-sources/{name}", Leader, Delete, GitSources, admins()},
 		{"POST /shoal/v1/git-sources/{name}/sync", Leader, Update, GitSources, deployers()},
+		{"POST /shoal/v1/git-sources/{name}/rebuild", Leader, Update, GitSources, deployers()},
 		{"POST /shoal/v1/git-sources/{name}/pause", Leader, Update, GitSources, deployers()},
 		{"POST /shoal/v1/git-sources/{name}/resume", Leader, Update, GitSources, deployers()},
 		{"POST /shoal/v1/git-sources/{name}/report", Leader, Update, GitSources, deployers()}, // the handler checks the source's token

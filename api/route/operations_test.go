@@ -8,6 +8,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"shoal/api"
+	"shoal/api/imagespec"
 	"shoal/api/ingress"
 	"shoal/api/stackspec"
 )
@@ -90,6 +91,10 @@ func operations() map[string]operation {
 				query("stack", str, "Stack that the image is for. Its deployers may leave out the image's layers in later uploads."),
 				query("id", str, "ID of the image on the client's engine, by which a later offer finds it."),
 			},
+		},
+		"POST /images/build": {
+			id: "ImageBuildOnNode", in: binary, out: imagespec.BuildEvent{},
+			summary: "Build an image on a node: send a line with imagespec.BuildRequest and a tar archive, and get an event on each line",
 		},
 		"POST /images/offer": {
 			id: "ImageOffer", summary: "Ask what this manager lacks of an image", in: stackspec.ImageOffer{}, out: stackspec.ImageOfferResponse{},

@@ -180,6 +180,7 @@ func engineRoutes() []Route {
 		{"PUT /volumes/{name}", Node, Update, Volumes, deployers()},
 		{"DELETE /volumes/{name}", Node, Delete, Volumes, deployers()},
 		{"POST /shoal/v1/images/upload", Node, Create, Images, deployers()},
+		{"POST /shoal/v1/images/build", Node, Create, Images, deployers()}, // the handler checks the grant build
 		{"POST /shoal/v1/images/offer", Node, Create, Images, deployers()},
 		{"POST /shoal/v1/images/adopt", Node, Update, Images, deployers()}, // the handler checks the grant engine
 		{"GET /distribution/", Node, Get, Images, deployers()},
@@ -220,6 +221,7 @@ func rpcRoutes() []Route {
 		{"GET /rpc/paths", NodeRPC, Get, Networks, managers()},
 		{"GET /rpc/images", NodeRPC, List, Images, managers()},
 		{"GET /rpc/image-export/", NodeRPC, Get, Images, managers()},
+		{"POST /rpc/build", NodeRPC, Create, Images, managers()},
 		{"POST /rpc/prepull", NodeRPC, Create, Images, managers()},
 		{"GET /rpc/usage/", NodeRPC, Get, Tasks, managers()},
 		{"POST /rpc/logs/search", NodeRPC, Get, Logs, managers()},

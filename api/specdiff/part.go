@@ -11,6 +11,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/imagespec"
 	"shoal/api/stackspec"
 )
 
@@ -154,11 +155,12 @@ func pair[T any](kind string, from, to []T, before, after func(T) (name string, 
 }
 
 // PlainService is a service without what only managers read, and without the
-// label that says its image a second time.
+// labels that describe its image a second time.
 func PlainService(s stackspec.Service) stackspec.Service {
 	s.RegistryAuth = ""
 	s.Labels = maps.Clone(s.Labels)
 	delete(s.Labels, stackspec.ImageLabel)
+	delete(s.Labels, imagespec.InputsLabel)
 	return s
 }
 

@@ -1,10 +1,12 @@
 package build
 
 import (
+	"archive/tar"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -15,6 +17,7 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/internal/imagebuild"
 )
 
 // Ensure returns the engine's image with this name, and pulls it first if the engine lacks
@@ -33,7 +36,7 @@ func (b Builder) Ensure(ctx context.Context, name, platform string) (image.Inspe
 	body, err := b.Client.ImagePull(ctx, name, image.PullOptions{RegistryAuth: auth, Platform: platform})
 	if err == nil {
 		defer body.Close()
-		err = read(body, func(jsonmessage.JSONMessage) {})
+		err = imagebuild.Read(body, func(jsonmessage.JSONMessage) {})
 	}
 	if err != nil {
 		return found, fmt.Errorf("pull image %s: %w", name, err)
@@ -49,7 +52,7 @@ func Load(ctx context.Context, engine *client.Client, archive io.Reader) (id str
 		return "", err
 	}
 	defer response.Body.Close()
-	err = read(response.Body, func(m jsonmessage.JSONMessage) {
+	err = imagebuild.Read(response.Body, func(m jsonmessage.JSONMessage) {
 		if loaded, ok := strings.CutPrefix(m.Stream, "Loaded image ID: "); ok {
 			id = strings.TrimSpace(loaded)
 		}
@@ -67,4 +70,10 @@ func Pin(s *stackspec.Service, id string, platform swarm.Platform) {
 	if s.Run.Pull == runspec.PullAlways {
 		s.Run.Pull = ""
 	}
+}
+
+// AddFile writes a file, or what stands for a directory or a link, into an archive
+// under a name; own may change its header, nil leaves it. Sockets are left out.
+func AddFile(out *tar.Writer, file, name string, info fs.FileInfo, own func(*tar.Header)) error {
+	return imagebuild.AddFile(out, file, name, info, own)
 }

@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -16,13 +17,14 @@ import (
 
 	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/container"
-	imagetypes "github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client"
 
+	"shoal/api/imagespec"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/internal/imagebuild"
 )
 
 // Image is one image to build: a build section with its paths made absolute
@@ -52,6 +54,9 @@ type Image struct {
 	Pull       bool // ask registries for newer base images
 	NoCache    bool
 	Secrets    map[string][]byte // by the ID in RUN --mount=type=secret
+
+	// CurrentBases is the option of that name in imagespec.
+	CurrentBases []string
 }
 
 // Builder builds images on one engine. Without Upload or Send, it must be that of a node of
@@ -71,6 +76,8 @@ type Builder struct {
 	Send func(ctx context.Context, service string, offer stackspec.ImageOffer, open func() (io.ReadCloser, error)) (stackspec.UploadedImage, error)
 	// Built is told of each image, with its name and ID on the engine. It may be nil.
 	Built func(ctx context.Context, name, id string)
+	// Cluster, if it is set, has a node of the cluster run the builds. Client, Upload, Send and Built are then unused.
+	Cluster *Cluster
 }
 
 // built is what has become of an image.
@@ -78,6 +85,8 @@ type built struct {
 	ref      string // what services say from now on
 	id       string // of one that has no registry
 	platform swarm.Platform
+	// inputs and bases are the values of their labels in imagespec.
+	inputs, bases string
 }
 
 // Run builds images one after the other and pushes those that name a registry.
@@ -88,8 +97,12 @@ func (b Builder) Run(ctx context.Context, images []Image, spec *stackspec.Spec) 
 		return err
 	}
 	done := map[string]built{}
+	buildGroup := b.buildGroup
+	if b.Cluster != nil {
+		buildGroup = b.buildInCluster
+	}
 	for _, group := range groupByContent(images) {
-		if err := b.buildGroup(ctx, group, done); err != nil {
+		if err := buildGroup(ctx, group, done); err != nil {
 			return fmt.Errorf("build of service %s: %w", group[0].Service, err)
 		}
 	}
@@ -137,24 +150,69 @@ func (i Image) content() Image {
 	i.Service = ""
 	i.Name = ""
 	i.Tags = nil
+	i.CurrentBases = nil
 	i.Dockerfile = filepath.Clean(cmp.Or(i.Dockerfile, "Dockerfile"))
 	return i
 }
 
-// buildGroup builds one image with all names of a group, and adds them to done.
-func (b Builder) buildGroup(ctx context.Context, group []Image, done map[string]built) error {
-	all := group[0]
-	names := []string{all.Name}
-	for _, i := range group[1:] {
-		all.Tags = slices.Concat(all.Tags, []string{i.Name}, i.Tags)
+// Options returns those of a build, without its files and credentials.
+func (i Image) Options() imagespec.BuildOptions {
+	options := imagespec.BuildOptions{
+		Tags: append([]string{i.Name}, i.Tags...), Args: i.Args, Target: i.Target, Labels: i.Labels, Network: i.Network,
+		ShmSize: i.ShmSize, ExtraHosts: i.ExtraHosts, Ulimits: i.Ulimits, CacheFrom: i.CacheFrom, Platform: i.Platform,
+		Isolation: i.Isolation, Pull: i.Pull, NoCache: i.NoCache, Secrets: i.Secrets, CurrentBases: i.CurrentBases,
+	}
+	if imagebuild.IsRemote(i.Context) {
+		options.RemoteContext = i.Context
+		options.RemoteDockerfile = i.Dockerfile
+	}
+	return options
+}
+
+// open returns nil for a remote context.
+func (i Image) open() (files imagebuild.Context, err error) {
+	switch {
+	case !imagebuild.IsRemote(i.Context):
+		files, err = imagebuild.Open(i.Context, i.Dockerfile, i.Inline)
+	case i.Inline != "":
+		err = fmt.Errorf("dockerfile_inline requires a local build context, but %s is remote", i.Context)
+	}
+	return files, err
+}
+
+func namesOf(group []Image) (names []string) {
+	for _, i := range group {
 		names = append(names, i.Name)
 	}
-	fmt.Fprintf(b.Progress, "%s: building image %s\n", all.Service, strings.Join(names, ", "))
-	id, err := b.build(ctx, all)
+	return names
+}
+
+// optionsOf returns the options that build one image with all names of a group.
+func (b Builder) optionsOf(group []Image) imagespec.BuildOptions {
+	options := group[0].Options()
+	options.Credentials = b.Credentials
+	options.BuildKit = b.BuildKit
+	for _, i := range group[1:] {
+		options.Tags = append(options.Tags, i.Options().Tags...)
+		options.CurrentBases = slices.Concat(options.CurrentBases, i.CurrentBases)
+	}
+	options.CurrentBases = slices.Compact(slices.Sorted(slices.Values(options.CurrentBases)))
+	return options
+}
+
+func (b Builder) engine(service string) imagebuild.Engine {
+	return imagebuild.Engine{Client: b.Client, Step: func(step string) { fmt.Fprintf(b.Progress, "%s: %s\n", service, step) }}
+}
+
+// buildGroup builds the image of a group on the engine, and adds its names to done.
+func (b Builder) buildGroup(ctx context.Context, group []Image, done map[string]built) error {
+	first := group[0]
+	fmt.Fprintf(b.Progress, "%s: building image %s\n", first.Service, strings.Join(namesOf(group), ", "))
+	files, err := first.open()
 	if err != nil {
 		return err
 	}
-	image, err := b.Client.ImageInspect(ctx, id)
+	image, err := b.engine(first.Service).Build(ctx, b.optionsOf(group), files)
 	if err != nil {
 		return err
 	}
@@ -167,18 +225,19 @@ func (b Builder) buildGroup(ctx context.Context, group []Image, done map[string]
 }
 
 // publish makes a built image available to the cluster under the names of i.
-func (b Builder) publish(ctx context.Context, i Image, image imagetypes.InspectResponse) (built, error) {
+func (b Builder) publish(ctx context.Context, i Image, image imagebuild.Built) (built, error) {
 	if b.Built != nil {
 		b.Built(ctx, i.Name, image.ID)
 	}
-	result := built{ref: i.Name, id: image.ID, platform: swarm.Platform{OS: image.Os, Architecture: image.Architecture}}
-	for _, name := range append([]string{i.Name}, i.Tags...) {
-		if !namesRegistry(name) {
-			continue
-		}
-		pushed, err := b.push(ctx, i.Service, name)
+	result := built{ref: i.Name, id: image.ID, platform: image.Platform, bases: strings.Join(image.Bases, ",")}
+	pushes, err := b.pushesOf(i.Options().Tags)
+	if err != nil {
+		return built{}, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(pushes)) {
+		pushed, err := b.engine(i.Service).Push(ctx, name, pushes[name])
 		if err != nil {
-			return built{}, fmt.Errorf("push %s: %w; to deploy without a registry, remove the registry from the image's name", name, err)
+			return built{}, err
 		}
 		if name == i.Name {
 			result.ref, result.id = pushed, ""
@@ -188,12 +247,26 @@ func (b Builder) publish(ctx context.Context, i Image, image imagetypes.InspectR
 	if result.id == "" || !uploads {
 		return result, nil
 	}
-	uploaded, err := b.upload(ctx, i.Service, stackspec.ImageOffer{Name: i.Name, ID: image.ID, Layers: image.RootFS.Layers})
+	uploaded, err := b.upload(ctx, i.Service, stackspec.ImageOffer{Name: i.Name, ID: image.ID, Layers: image.Layers})
 	if err != nil {
 		return built{}, fmt.Errorf("upload %s: %w", i.Name, err)
 	}
 	result.ref, result.id = uploaded.Name, uploaded.ID
 	return result, nil
+}
+
+// pushesOf returns the credentials for each name that has a registry.
+func (b Builder) pushesOf(names []string) (pushes map[string]string, err error) {
+	pushes = map[string]string{}
+	for _, name := range names {
+		if !namesRegistry(name) {
+			continue
+		}
+		if pushes[name], err = b.PushAuth(name); err != nil {
+			return nil, fmt.Errorf("push %s: %w", name, err)
+		}
+	}
+	return pushes, nil
 }
 
 func (b Builder) upload(ctx context.Context, service string, offer stackspec.ImageOffer) (stackspec.UploadedImage, error) {
@@ -241,6 +314,21 @@ func SetImage(s *stackspec.Service, image string) {
 	s.Run = &run
 }
 
+// SetLabels gives a service those of the labels that describe a built image, in place of its own.
+func SetLabels(s *stackspec.Service, labels map[string]string) {
+	s.Labels = maps.Clone(s.Labels)
+	for _, key := range []string{imagespec.InputsLabel, imagespec.BasesLabel} {
+		delete(s.Labels, key)
+		if labels[key] == "" {
+			continue
+		}
+		if s.Labels == nil {
+			s.Labels = map[string]string{}
+		}
+		s.Labels[key] = labels[key]
+	}
+}
+
 // use has a service run what was built under the name of its image.
 func use(s *stackspec.Service, done map[string]built) {
 	c := s.TaskTemplate.ContainerSpec
@@ -252,6 +340,7 @@ func use(s *stackspec.Service, done map[string]built) {
 		return
 	}
 	SetImage(s, withTag(result.ref))
+	SetLabels(s, map[string]string{imagespec.InputsLabel: result.inputs, imagespec.BasesLabel: result.bases})
 	placement := swarm.Placement{}
 	if s.TaskTemplate.Placement != nil {
 		placement = *s.TaskTemplate.Placement

@@ -2,7 +2,6 @@ package build
 
 import (
 	"archive/tar"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -61,80 +60,6 @@ func files(t *testing.T, archive io.Reader) map[string]string {
 		if header.Typeflag == tar.TypeReg {
 			found[header.Name] = string(text)
 		}
-	}
-}
-
-func TestWhatIsSentOfAContext(t *testing.T) {
-	all := map[string]string{"Dockerfile": "FROM scratch", "main.go": "m", "node_modules/a/b": "x", "docs/a.md": "a", "docs/keep.md": "k", "deploy/Prod": "FROM prod"}
-	with := func(more map[string]string) map[string]string {
-		merged := maps.Clone(all)
-		maps.Copy(merged, more)
-		return merged
-	}
-	for _, c := range []struct {
-		name       string
-		files      map[string]string
-		image      Image
-		dockerfile string
-		want       []string
-	}{
-		{"everything", all, Image{}, "Dockerfile", []string{"Dockerfile", "deploy/Prod", "docs/a.md", "docs/keep.md", "main.go", "node_modules/a/b"}},
-		{
-			"ignored, but for an exception", with(map[string]string{".dockerignore": "# tools\nnode_modules\ndocs/*\n!docs/keep.md\n"}),
-			Image{},
-			"Dockerfile",
-			[]string{".dockerignore", "Dockerfile", "deploy/Prod", "docs/keep.md", "main.go"},
-		},
-		{
-			"the Dockerfile is needed even if it is ignored", with(map[string]string{".dockerignore": "*\n!main.go\n"}),
-			Image{Dockerfile: "deploy/Prod"},
-			"deploy/Prod",
-			[]string{".dockerignore", "deploy/Prod", "main.go"},
-		},
-		{
-			"a Dockerfile's own list comes first", with(map[string]string{".dockerignore": "main.go", "deploy/Prod.dockerignore": "d*\nnode_modules"}),
-			Image{Dockerfile: "deploy/Prod"},
-			"deploy/Prod",
-			[]string{".dockerignore", "Dockerfile", "deploy/Prod", "main.go"},
-		},
-		{
-			"inline",
-			map[string]string{"a": "a"},
-			Image{Inline: "FROM scratch\nCOPY . /"},
-			strangerName,
-			[]string{".dockerignore", strangerName, "a"},
-		},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			c.image.Context = tree(t, c.files)
-			s, err := open(c.image)
-			if err != nil {
-				t.Fatal(err)
-			}
-			var archive bytes.Buffer
-			if err := s.pack(&archive); err != nil {
-				t.Fatal(err)
-			}
-			if got := slices.Sorted(maps.Keys(files(t, &archive))); s.dockerfile != c.dockerfile || !slices.Equal(got, c.want) {
-				t.Errorf("dockerfile %s, files %q; want %s, %q", s.dockerfile, got, c.dockerfile, c.want)
-			}
-		})
-	}
-}
-
-func TestDockerfileOutsideOfTheContext(t *testing.T) {
-	dir := tree(t, map[string]string{"app/main.go": "m", "app/.dockerignore": "x", "Dockerfile": "FROM outside"})
-	s, err := open(Image{Context: filepath.Join(dir, "app"), Dockerfile: "../Dockerfile"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var archive bytes.Buffer
-	if err := s.pack(&archive); err != nil {
-		t.Fatal(err)
-	}
-	want := map[string]string{"main.go": "m", strangerName: "FROM outside", ignoreName: "x\n" + strangerName + "\n"}
-	if diff := cmp.Diff(want, files(t, &archive)); diff != "" {
-		t.Errorf("archive (-want +got):\n%s", diff)
 	}
 }
 

@@ -58,6 +58,8 @@ func gitStatus(s gitspec.Source) string {
 		return "paused: " + s.Paused
 	case s.DryRun:
 		return "dry run"
+	case s.IsBuilding():
+		return "building " + s.Pending.Commit.Short()
 	case s.Failure.Commit.Hash != "":
 		return "refused " + s.Failure.Commit.Short()
 	case s.Failure.Error != "":

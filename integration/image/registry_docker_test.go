@@ -41,6 +41,7 @@ func privateRegistry(t *testing.T, cluster *harness.Site) {
 		{"no credentials are told", noCredentials},
 		{"the docker command deploys too", dockerDeploys},
 		{"a daemon that restarts goes on pulling", restartedPull},
+		{"a login of the cluster serves a stack", clusterLogin},
 		{"no password is anywhere in the clear", nothingInTheClear},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { part.run(t, s) }) && part.name == "all nodes pull one digest" {

@@ -20,6 +20,7 @@ func TestStockHost(t *testing.T) {
 		{"stack", stack},
 		{"limits", limits},
 		{"out of memory", outOfMemory},
+		{"greedy build", greedyBuild},
 		{"autoscaling", autoscaling},
 		{"networkd", networkd},
 		{"encryption", encryption},

@@ -29,13 +29,21 @@ func BootID() string {
 
 // Memory returns the host's total memory, and how much is available without swapping, in bytes.
 func Memory() (total, available int64) {
+	sizes := memoryKiB()
+	return sizes["MemTotal"] << 10, sizes["MemAvailable"] << 10
+}
+
+// FreeSwap returns the host's free swap space in bytes.
+func FreeSwap() int64 { return memoryKiB()["SwapFree"] << 10 }
+
+func memoryKiB() map[string]int64 {
 	text, _ := os.ReadFile("/proc/meminfo") // zero means unknown
 	sizes := map[string]int64{}
 	for line := range strings.Lines(string(text)) {
 		name, value, _ := strings.Cut(line, ":")
 		sizes[name], _ = strconv.ParseInt(strings.Trim(value, " kB\n"), 10, 64)
 	}
-	return sizes["MemTotal"] << 10, sizes["MemAvailable"] << 10
+	return sizes
 }
 
 // ContainersStopping reports whether systemd is shutting the host down, or is about to stop the engine.

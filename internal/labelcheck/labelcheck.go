@@ -144,7 +144,7 @@ func split(key string) (vendor, name string) {
 
 // isUnknown reports whether key has shoal's prefix, and is none of the labels that shoal sets itself.
 func isUnknown(key string) bool {
-	const internal = "attachment bind cluster. endpoints git-source migration network. one-off task. volume.location volume.shared volume.staged"
+	const internal = "attachment bind build. cluster. endpoints git-source migration network. one-off task. volume.location volume.shared volume.staged"
 	name, ours := strings.CutPrefix(key, prefix)
 	return ours && !slices.ContainsFunc(strings.Fields(internal), func(start string) bool { return strings.HasPrefix(name, start) })
 }

@@ -31,7 +31,8 @@ type Sender func(*http.Request) (*http.Response, error)
 type Request struct {
 	Method, Host, Path string
 	Header             http.Header
-	Body               any // sent as JSON unless it is nil
+	Body               any       // sent as JSON unless it is nil
+	Stream             io.Reader // sent instead of Body unless it is nil
 }
 
 // Get returns a GET request. The path may have a query.
@@ -51,7 +52,11 @@ func Open(ctx context.Context, send Sender, r Request) (_ io.ReadCloser, err err
 			return nil, err
 		}
 	}
-	request, err := http.NewRequestWithContext(ctx, r.Method, "https://"+r.Host+r.Path, bytes.NewReader(body))
+	content := r.Stream
+	if content == nil {
+		content = bytes.NewReader(body)
+	}
+	request, err := http.NewRequestWithContext(ctx, r.Method, "https://"+r.Host+r.Path, content)
 	if err != nil {
 		return nil, unreachableError{err}
 	}

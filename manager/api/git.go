@@ -22,6 +22,7 @@ func (a *API) addGitRoutes(add func(method, pattern string, h handler)) {
 	add("POST", path, withBody(a.updateGitSource))
 	add("DELETE", path, a.changer(gitsource.PlanRemoval))
 	add("POST", path+"/sync", a.changer(gitsource.PlanSync))
+	add("POST", path+"/rebuild", a.changer(gitsource.PlanRebuild))
 	add("POST", path+"/pause", a.changer(gitsource.PlanPause))
 	add("POST", path+"/resume", a.changer(gitsource.PlanResume))
 	add("POST", path+"/report", withBody(a.reportOnGitSource))

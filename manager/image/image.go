@@ -10,6 +10,7 @@ package image
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -21,9 +22,11 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/swarm"
 	"github.com/opencontainers/go-digest"
 
 	"shoal/api/assignment"
+	"shoal/internal/apierr"
 	"shoal/internal/httperr"
 	"shoal/internal/noderpc"
 	"shoal/manager/query"
@@ -116,6 +119,27 @@ func (i *Images) Source(ctx context.Context, nodeID, imageID string) (assignment
 		return assignment.ImageSource{}, fmt.Errorf("inspect image %s: %w: %w", imageID, errdefs.ErrUnavailable, err)
 	}
 	return assignment.ImageSource{NodeID: holder, Layers: inspected.RootFS.Layers}, nil
+}
+
+// Platform returns that of a built image, if any node that responds has it.
+func (i *Images) Platform(ctx context.Context, imageID string) (swarm.Platform, error) {
+	if _, err := digest.Parse(imageID); err != nil {
+		return swarm.Platform{}, apierr.Invalid("invalid image id %.80q", imageID)
+	}
+	for _, group := range candidates(i.Store.View(), "", imageID).groups {
+		holder, _ := i.search(ctx, group, imageID)
+		if holder == "" {
+			continue
+		}
+		body, err := i.Open(ctx, holder, "/images/"+imageID+"/json")
+		if err != nil {
+			return swarm.Platform{}, err
+		}
+		var platform swarm.Platform
+		err = json.NewDecoder(io.LimitReader(body, maxInspectBytes)).Decode(&platform)
+		return platform, errors.Join(err, body.Close())
+	}
+	return swarm.Platform{}, i.nowhere(nil)
 }
 
 // awaitNeed returns nil once a task of the node is to run the image.

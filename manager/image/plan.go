@@ -11,7 +11,7 @@ import (
 )
 
 // needs reports whether a task of the node is to run the image, will be updated to it, or may follow its volume there.
-// A manager may also need it for a backup of the cluster.
+// A manager may need any image, for a backup of the cluster or as the second copy of a build.
 func needs(v *state.View, nodeID, imageID string) bool {
 	for t := range v.TasksOfNode(nodeID) {
 		if t.Desired < taskstate.Shutdown && runs(v, t, imageID) {
@@ -21,19 +21,7 @@ func needs(v *state.View, nodeID, imageID string) bool {
 			return true
 		}
 	}
-	return followsData(v, nodeID, imageID) || backsUpCluster(v, nodeID)
-}
-
-func backsUpCluster(v *state.View, nodeID string) bool {
-	if query.Deref(v.Node(nodeID)).Spec.Role != swarm.NodeRoleManager {
-		return false
-	}
-	for op := range v.ActiveVolumeOperations() {
-		if len(op.Parts) == 0 && op.Repository != nil && !op.Done {
-			return true
-		}
-	}
-	return false
+	return followsData(v, nodeID, imageID) || query.Deref(v.Node(nodeID)).Spec.Role == swarm.NodeRoleManager
 }
 
 func runs(v *state.View, t *state.Task, imageID string) bool {

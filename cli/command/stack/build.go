@@ -5,17 +5,20 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/cli/cli/config"
+	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/access"
 	"shoal/api/client"
+	"shoal/api/imagespec"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/cli/build"
@@ -47,6 +50,17 @@ func provideImages(
 	if d.wait.Quiet {
 		b.Progress = io.Discard
 	}
+	if err := chooseBases(ctx, api, p, d.pull); err != nil {
+		return nil, err
+	}
+	isInCluster, err := buildsInCluster(ctx, api, b, p.Name, rights)
+	if err != nil {
+		return nil, err
+	}
+	if isInCluster {
+		b.Cluster = &build.Cluster{API: api, Stack: p.Name, HasEngine: rights.Has(access.Engine), Warn: func(text string) { s.Warn([]string{text}) }}
+		return built, b.Run(ctx, p.Builds, &p.Spec)
+	}
 	if rights.Has(access.Engine) {
 		var adopting sync.WaitGroup
 		defer adopting.Wait()
@@ -57,6 +71,45 @@ func provideImages(
 		return built, b.Run(ctx, p.Builds, &p.Spec)
 	}
 	return built, buildAndUpload(ctx, s, api, b, p, d.wait.Quiet)
+}
+
+// chooseBases has each build use the newest base images, or at least those of the image that it replaces.
+func chooseBases(ctx context.Context, api *client.Client, p *compose.Project, pull bool) error {
+	running, err := api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", inStack(p.Name)))})
+	if err != nil {
+		return err
+	}
+	for i := range p.Builds {
+		image := &p.Builds[i]
+		image.Pull = image.Pull || pull
+		for _, s := range running {
+			if s.Spec.Labels[stackspec.ImageLabel] == image.Name && !image.Pull {
+				image.CurrentBases = append(image.CurrentBases, imagespec.Bases(s.Spec.Labels)...)
+			}
+		}
+	}
+	return nil
+}
+
+// buildsInCluster reports whether the managers choose the node that builds. Otherwise the caller uses an engine directly,
+// with which BuildKit transfers only the files that have changed.
+func buildsInCluster(ctx context.Context, api *client.Client, b build.Builder, stack string, rights access.Rights) (bool, error) {
+	hasEngine := rights.Has(access.Engine)
+	if !hasEngine && slices.Contains(rights.Grants, access.Build) {
+		return true, nil
+	}
+	if !hasEngine && !rights.Has(access.Build) {
+		return false, nil
+	}
+	builders, err := api.NodeList(ctx, swarm.NodeListOptions{Filters: filters.NewArgs(filters.Arg("node.label", imagespec.BuilderLabel+"=true"))})
+	if err != nil || len(builders) > 0 {
+		return true, err
+	}
+	logins, _ := api.ListRegistryLogins(ctx) // only admins of a new cluster get them
+	return slices.ContainsFunc(logins, func(login imagespec.Login) bool {
+		own := b.Credentials[imagespec.ServerAddress(login.Registry)]
+		return login.Covers(stack) && own == registry.AuthConfig{}
+	}), nil
 }
 
 // newBuilder returns a builder for the engine of the connected node.
@@ -99,7 +152,7 @@ func buildAndUpload(ctx context.Context, s *command.Shell, api *client.Client, b
 	if err != nil {
 		// Not wrapped: a connection error would be reported as one of the cluster.
 		return fmt.Errorf("without the grant engine, images are built on your own Docker Engine: "+
-			"start it, set DOCKER_HOST, or push the images and use --no-build: %s", err.Error())
+			"start it, set DOCKER_HOST, ask for a token with the grant build, or push the images and use --no-build: %s", err.Error())
 	}
 	manager, err := api.ServerVersion(ctx)
 	if err != nil {
@@ -148,6 +201,7 @@ func keepBuilt(ctx context.Context, s *command.Shell, api *client.Client, built 
 			continue
 		}
 		build.SetImage(service, running.Spec.TaskTemplate.ContainerSpec.Image)
+		build.SetLabels(service, running.Spec.Labels)
 		run := *cmp.Or(service.Run, &runspec.Spec{})
 		run.ImageID, service.Run = running.Spec.Run.ImageID, &run
 		if p := running.Spec.TaskTemplate.Placement; p != nil {

@@ -39,6 +39,7 @@ type deployFlags struct {
 	prune, plan, atomic   bool
 	resetReplicas, dryRun bool
 	allowSecondWriter     bool
+	pull                  bool
 	message               string
 	format                string // of the plan
 
@@ -74,6 +75,7 @@ func deployCommand(s *command.Shell, d *deployFlags) *command.Command {
 	d.Toggle(&d.prune, "prune", "Remove services that are no longer in the compose files")
 	d.Toggle(&d.allowSecondWriter, "allow-second-writer", secondWriterUsage)
 	d.Toggle(&d.resetReplicas, "reset-replicas", "Apply the replica counts of the compose files to autoscaled services too")
+	d.Toggle(&d.pull, "pull", "Build with the newest versions of the base images")
 	d.Toggle(&d.plan, "plan", "Preview the changes (same as 'shoal stack plan')")
 	d.Toggle(&d.dryRun, "dry-run", dryRunUsage)
 	d.Text(&d.message, "message,m", messageUsage)

@@ -3,6 +3,7 @@ package gitsync
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 
 	"shoal/api/client"
 	"shoal/api/gitspec"
+	"shoal/api/imagespec"
 	"shoal/internal/plain"
 )
 
@@ -36,12 +38,15 @@ func (p *poll) deploy(ctx context.Context, pending gitspec.Deploy) error {
 	if isStillDue := p.isReady(now) && now.Pending.Digest == pending.Digest; err != nil || !isStillDue {
 		return cmp.Or(err, refusal) // it was accepted after all, or a user came first
 	}
+	if failure, hasFailed := errors.AsType[*imagespec.BuildFailure](refusal); hasFailed {
+		return p.failBuild(ctx, pending, refusal, failure)
+	}
 	return p.fail(ctx, pending.Commit, refusal)
 }
 
 // send runs the command for a commit, and adds its warnings to those of the poll. Only a dry run has output.
 func (p *poll) send(ctx context.Context, commit gitspec.Commit) (output string, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout+buildTime(p.source))
 	defer cancel()
 	config, err := p.clientConfig()
 	if err == nil && p.compare != nil {
@@ -75,7 +80,8 @@ func (p *poll) plan(commit gitspec.Commit, output string) string {
 func (p *poll) arguments(commit gitspec.Commit) []string {
 	const maxMessageBytes = 200
 	spec := p.source.Spec
-	args := []string{"stack", "deploy", "--no-build", "--wait-timeout=" + gitspec.DeployTimeout.String(), fmt.Sprint("--prune=", spec.Prune)}
+	args := []string{"stack", "deploy", "--wait-timeout=" + gitspec.DeployTimeout.String(), fmt.Sprint("--prune=", spec.Prune)}
+	args = append(args, fmt.Sprint("--no-build=", !spec.Builds()), fmt.Sprint("--pull=", p.source.PullRequested > p.source.SyncsDone))
 	operands := []string{spec.Stack}
 	if spec.Chart != "" {
 		args = []string{"app", "upgrade", "--install", "--reset-values", "--hide-notes", "--timeout=" + gitspec.DeployTimeout.String()}

@@ -18,6 +18,7 @@ import (
 	"shoal/api/gitspec"
 	"shoal/cli/compose"
 	"shoal/cli/internal/agefile"
+	"shoal/internal/apierr"
 )
 
 // digester identifies what a checkout deploys. It reads plaintext, so that encrypting a file again changes nothing.
@@ -26,6 +27,7 @@ type digester struct {
 	out      io.Writer
 	key      *agefile.Key // nil if the source has none
 	isStrict bool
+	builds   bool
 	// submodules are relative to dir.
 	submodules []string
 	// decrypted has the ciphertext of the files that the stack decrypts.
@@ -45,7 +47,7 @@ func (p *poll) digest(ctx context.Context) (string, error) {
 		return "", err
 	}
 	sum := hmac.New(sha256.New, token)
-	d := &digester{dir: p.checkoutDir(), out: sum, isStrict: p.isStrict(), decrypted: map[string]bool{}}
+	d := &digester{dir: p.checkoutDir(), out: sum, isStrict: p.isStrict(), builds: p.source.Builds(), decrypted: map[string]bool{}}
 	if _, err := os.Stat(".gitmodules"); err == nil || d.isStrict { // version 1.1.0 has accepted those that it does not list
 		d.submodules = p.omitted.submodules
 	}
@@ -88,8 +90,8 @@ func (d *digester) addProject(project *compose.Project) error {
 		}
 	}
 	for _, b := range project.Builds {
-		if strings.EqualFold(b.Name, project.Name+"-"+b.Service) {
-			return errors.New(project.Locate(fmt.Sprintf("service %s_%s: it has build without image: build and push the image in CI, and name it in image", project.Name, b.Service)))
+		if err := d.addBuild(project.Name, b); err != nil {
+			return apierr.Reword(err, project.Locate(fmt.Sprintf("service %s_%s: %v", project.Name, b.Service, err)))
 		}
 	}
 	if err := checkSubmodules(d.dir, d.submodules, slices.Concat(project.Gaps.Shipped, project.Gaps.Mounts)); err != nil {

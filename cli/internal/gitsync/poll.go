@@ -82,7 +82,9 @@ func Poll(ctx context.Context, t Task, round Round, commands Commands) error {
 
 func (p *poll) follow(ctx context.Context, head *plumbing.Reference, round Round) error {
 	hash := head.Hash().String()
-	if wasRefused := hash == p.source.Failure.Commit.Hash; wasRefused && !round.Retries && !p.isRequested() {
+	wasRefused := hash == p.source.Failure.Commit.Hash
+	retries := round.Retries && p.source.Failure.Digest == ""
+	if wasRefused && !retries && !p.isRequested() {
 		return nil
 	}
 	isForced := p.source.IsForced() || p.hasImageArrived(ctx)
@@ -160,6 +162,11 @@ func (p *poll) deployHead(ctx context.Context, head *plumbing.Reference, isForce
 	}
 	if digest == p.source.Deploy.Digest && !isForced {
 		return p.unchanged(ctx, commit)
+	}
+	if failure := p.source.Failure; digest == failure.Digest && !p.isRequested() {
+		failure.Commit = commit
+		p.logf("commit %s changes nothing about the build that has failed", commit.Short())
+		return p.report(ctx, p.api, gitspec.Report{Sync: p.source.SyncsRequested, Failure: failure})
 	}
 	return p.deploy(ctx, gitspec.Deploy{Commit: commit, Digest: digest})
 }

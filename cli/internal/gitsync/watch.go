@@ -115,7 +115,8 @@ func (w *watcher) step(ctx context.Context) error {
 
 func (w *watcher) poll(ctx context.Context, source gitspec.Source) error {
 	retries := time.Since(w.retriedAt) >= retryEvery
-	polling, cancel := context.WithTimeout(ctx, pollTimeout)
+	timeout := pollTimeout + buildTime(source)
+	polling, cancel := context.WithTimeout(ctx, timeout)
 	var contact sync.WaitGroup
 	contact.Go(func() { w.keepContact(polling) })
 	err := w.process(polling, Round{Retries: retries, IsFirst: w.polledAt.IsZero()}).Run()
@@ -132,6 +133,6 @@ func (w *watcher) poll(ctx context.Context, source gitspec.Source) error {
 	if err == nil {
 		return nil
 	}
-	failure := gitspec.Failure{Error: fmt.Sprintf("reading the repository has ended with %q: it may need more than the task's memory, or more than %s", err, pollTimeout)}
+	failure := gitspec.Failure{Error: fmt.Sprintf("reading the repository has ended with %q: it may need more than the task's memory, or more than %s", err, timeout)}
 	return errors.Join(errors.New(failure.Error), w.report(ctx, w.api, gitspec.Report{Sync: source.SyncsRequested, Failure: failure}))
 }

@@ -43,11 +43,17 @@ func sync(s *command.Shell) *command.Command {
 	var w progress.WaitFlags
 	f := &command.Flags{}
 	w.Add(f)
+	var pull bool
+	f.Toggle(&pull, "pull", "Build with the newest versions of the base images")
 	return &command.Command{
 		Name: "sync", Operands: "[OPTIONS] STACK", Short: "Deploy the newest commit now, and wait for it",
 		Long: "Also deploys a commit that has failed before, and undoes changes and rollbacks that were made by hand.", Flags: f, Min: 1, Max: 1, Completes: "stack",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
-			if err := api.SyncGitSource(ctx, args[0]); err != nil {
+			request := api.SyncGitSource
+			if pull {
+				request = api.RebuildGitSource
+			}
+			if err := request(ctx, args[0]); err != nil {
 				return err
 			}
 			source, err := api.InspectGitSource(ctx, args[0])

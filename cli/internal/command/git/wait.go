@@ -31,7 +31,7 @@ func await(ctx context.Context, s *command.Shell, api *client.Client, w progress
 		}
 		last = source
 		o := outcomeOf(source, request)
-		if source.WaitsFor != "" {
+		if source.WaitsFor != "" || source.IsBuilding() {
 			readingSince = time.Now()
 		}
 		switch elapsed := time.Since(readingSince); {
@@ -88,6 +88,8 @@ func outcomeOf(source gitspec.Source, request uint64) (o progress.Outcome) {
 		}
 	case source.WaitsFor != "":
 		status = "waiting for " + source.WaitsFor
+	case source.IsBuilding():
+		status = "building commit " + source.Pending.Commit.Short()
 	case source.Absence != nil:
 		status = "waiting for the task of the source (" + source.Absence.Task + ")"
 	}

@@ -48,6 +48,9 @@ func PlanReport(v *state.View, stack, credentialID string, r gitspec.Report, now
 			s.Plan = cleanPlan(r.Plan)
 		case r.Failure.Error != "":
 			status.Failure = nextFailure(status.Failure, r.Failure, now)
+			if v.HasLevel(state.LevelImages) {
+				status.Failure.Digest = plain.Line(r.Failure.Digest, maxSubjectBytes)
+			}
 		case len(r.Warnings) > 0:
 			status.Deploy.Warnings = nil
 			for _, warning := range r.Warnings[:min(len(r.Warnings), maxWarnings)] {

@@ -177,12 +177,25 @@ func PlanResume(v *state.View, stack string) ([]state.Change, error) {
 }
 
 // PlanSync has the newest commit deployed, also if its files were deployed before.
-func PlanSync(v *state.View, stack string) ([]state.Change, error) {
+func PlanSync(v *state.View, stack string) ([]state.Change, error) { return planSync(v, stack, false) }
+
+// PlanRebuild is PlanSync with builds from the newest base images.
+func PlanRebuild(v *state.View, stack string) ([]state.Change, error) {
+	return planSync(v, stack, true)
+}
+
+func planSync(v *state.View, stack string, pull bool) ([]state.Change, error) {
 	return edit(v, stack, func(s *state.GitSource) error {
 		if fault := FaultOf(v.Whole(), s); fault != nil {
 			return apierr.Conflict("%s", fault)
 		}
+		if pull && !s.Spec.Builds() {
+			return apierr.Conflict(`the Git source of stack %s builds no images: omit --pull, or run "shoal git update --grant build %[1]s"`, stack)
+		}
 		s.Status.SyncsRequested++
+		if pull {
+			s.Status.PullRequested = s.Status.SyncsRequested
+		}
 		return cmp.Or(query.CheckStarted(v, stack), checkActive(v, s))
 	})
 }

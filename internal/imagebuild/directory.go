@@ -1,4 +1,4 @@
-package build
+package imagebuild
 
 import (
 	"archive/tar"
@@ -23,8 +23,8 @@ const (
 	strangerName = ".shoal.Dockerfile"
 )
 
-// source is a build context on this machine.
-type source struct {
+// Directory is a build context on this machine.
+type Directory struct {
 	dir        string
 	dockerfile string // its name in the archive
 	text       []byte // of one that is not in dir; nil: it is
@@ -32,8 +32,8 @@ type source struct {
 	matcher    *patternmatcher.PatternMatcher
 }
 
-// isRemote reports whether the engine fetches a context itself.
-func isRemote(context string) bool {
+// IsRemote reports whether the engine fetches a context itself.
+func IsRemote(context string) bool {
 	for _, prefix := range []string{"http://", "https://", "git://", "git@", "github.com/"} {
 		if strings.HasPrefix(context, prefix) {
 			return true
@@ -42,9 +42,9 @@ func isRemote(context string) bool {
 	return false
 }
 
-// open reads what says how the context is to be sent.
-func open(i Image) (*source, error) {
-	s := &source{dir: i.Context, dockerfile: i.Dockerfile}
+// Open reads what says how a context is to be sent. dockerfile is below dir or anywhere, and inline is text instead of it.
+func Open(dir, dockerfile, inline string) (*Directory, error) {
+	s := &Directory{dir: dir, dockerfile: dockerfile}
 	if info, err := os.Stat(s.dir); err != nil {
 		return nil, fmt.Errorf("context: %w", err)
 	} else if !info.IsDir() {
@@ -53,13 +53,13 @@ func open(i Image) (*source, error) {
 	if s.dockerfile == "" {
 		s.dockerfile = "Dockerfile"
 	}
-	if err := s.findDockerfile(i.Inline); err != nil {
+	if err := s.findDockerfile(inline); err != nil {
 		return nil, err
 	}
-	return s, s.readIgnore(i)
+	return s, s.readIgnore(dockerfile, inline)
 }
 
-func (s *source) findDockerfile(inline string) error {
+func (s *Directory) findDockerfile(inline string) error {
 	if inline != "" {
 		s.text, s.dockerfile = []byte(inline), strangerName
 		return nil
@@ -85,10 +85,9 @@ func (s *source) findDockerfile(inline string) error {
 
 // readIgnore reads the Dockerfile's own list, if there is one, else that of the
 // context.
-func (s *source) readIgnore(i Image) error {
+func (s *Directory) readIgnore(own, inline string) error {
 	names := []string{filepath.Join(s.dir, ignoreName)}
-	if i.Inline == "" {
-		own := i.Dockerfile
+	if inline == "" {
 		if own == "" {
 			own = "Dockerfile"
 		}
@@ -120,22 +119,27 @@ func (s *source) readIgnore(i Image) error {
 
 // pack writes the context as an archive. What is left out of the image but
 // needed to build it comes along: the builder removes it.
-func (s *source) pack(w io.Writer) error {
+func (s *Directory) pack(w io.Writer) error {
 	out := tar.NewWriter(w)
 	if err := s.packFiles(out); err != nil {
 		return err
 	}
+	return finishArchive(out, s.text, s.ignore)
+}
+
+// finishArchive adds a Dockerfile that is not in the context, and the list of what is left out. Both may be nil.
+func finishArchive(out *tar.Writer, dockerfile, ignore []byte) error {
 	extra := map[string][]byte{}
-	if s.text != nil {
-		extra[strangerName] = s.text
+	if dockerfile != nil {
+		extra[strangerName] = dockerfile
 	}
 	switch {
-	case s.text != nil && s.ignore == nil: // neither of them is part of the image
+	case dockerfile != nil && ignore == nil: // neither of them is part of the image
 		extra[ignoreName] = []byte(strangerName + "\n" + ignoreName + "\n")
-	case s.text != nil:
-		extra[ignoreName] = append(bytes.Clone(s.ignore), "\n"+strangerName+"\n"...)
-	case s.ignore != nil:
-		extra[ignoreName] = s.ignore
+	case dockerfile != nil:
+		extra[ignoreName] = append(bytes.Clone(ignore), "\n"+strangerName+"\n"...)
+	case ignore != nil:
+		extra[ignoreName] = ignore
 	}
 	for _, name := range []string{strangerName, ignoreName} {
 		text, ok := extra[name]
@@ -152,7 +156,7 @@ func (s *source) pack(w io.Writer) error {
 	return out.Close()
 }
 
-func (s *source) packFiles(out *tar.Writer) error {
+func (s *Directory) packFiles(out *tar.Writer) error {
 	return s.walk(func(file, name string, entry fs.DirEntry) error {
 		if name == ignoreName && (s.ignore != nil || s.text != nil) {
 			return nil // it comes last
@@ -161,10 +165,10 @@ func (s *source) packFiles(out *tar.Writer) error {
 	})
 }
 
-// walk visits the files of the context that are not ignored.
-func (s *source) walk(visit func(file, name string, entry fs.DirEntry) error) error {
+// walk visits the files of the context that are not ignored. With the separator, the context may be a link.
+func (s *Directory) walk(visit func(file, name string, entry fs.DirEntry) error) error {
 	parents := map[string]patternmatcher.MatchInfo{}
-	return filepath.WalkDir(s.dir, func(file string, entry fs.DirEntry, err error) error {
+	return filepath.WalkDir(s.dir+string(filepath.Separator), func(file string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -186,7 +190,7 @@ func (s *source) walk(visit func(file, name string, entry fs.DirEntry) error) er
 
 // ignored reports whether a file is left out. What was found for the directories
 // above it decides too: they come first.
-func (s *source) ignored(parents map[string]patternmatcher.MatchInfo, file, name string) (bool, error) {
+func (s *Directory) ignored(parents map[string]patternmatcher.MatchInfo, file, name string) (bool, error) {
 	if s.matcher == nil || name == s.dockerfile {
 		return false, nil
 	}
@@ -200,7 +204,7 @@ func (s *source) ignored(parents map[string]patternmatcher.MatchInfo, file, name
 
 // skip leaves a file out, and with a directory all that is in it, unless
 // something there may be wanted.
-func (s *source) skip(entry fs.DirEntry, name string) error {
+func (s *Directory) skip(entry fs.DirEntry, name string) error {
 	if !entry.IsDir() || s.matcher.Exclusions() || strings.HasPrefix(s.dockerfile, name+"/") {
 		return nil
 	}

@@ -1,0 +1,78 @@
+//go:build docker
+
+package image
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"shoal/integration/harness"
+)
+
+const loginCompose = `services:
+  web:
+    image: %s:login-${TAG}
+    deploy:
+      update_config: {monitor: 100ms}
+      rollback_config: {monitor: 100ms}
+      placement: {constraints: [node.role == worker]}
+`
+
+// clusterLogin deploys without credentials on the client. It starts and ends with the registry's new password.
+func clusterLogin(t *testing.T, s *harness.RegistrySite) {
+	admin := harness.User{Host: s.Host(1), Dir: t.TempDir()}
+	harness.Must(t, os.WriteFile(filepath.Join(admin.Dir, "compose.yaml"), fmt.Appendf(nil, loginCompose, s.Repo), 0o600))
+	push(t, s, "login-1", "11")
+	push(t, s, "login-2", "12")
+	login := func(password string) string {
+		return fmt.Sprintf("echo %s | shoal registry login -u %s https://%s/ ", password, harness.RegUser, s.Registry.Addr)
+	}
+	admin.Expect(t, login(harness.RegWrongPassword), 1, "rejected the user name or the password")
+	admin.Expect(t, "shoal registry login --program absent "+s.Registry.Addr, 1, "docker-credential-absent is not installed")
+	admin.Expect(t, `test -z "$(shoal registry ls -q)"`, 0)
+	admin.Expect(t, login(harness.RegNewPassword)+"--stack 'team-*'", 0, "the stacks team-*")
+	defer admin.Expect(t, "shoal stack rm team-a && shoal registry logout "+s.Registry.Addr, 0)
+	admin.Expect(t, "TAG=1 shoal deploy --dry-run other", 0, "could not be accessed")
+	admin.Expect(t, "TAG=1 shoal deploy team-a && TAG=2 shoal deploy team-a", 0)
+	onOneDigest(t, s, "team-a_web", "login-2")
+
+	// The password changes. A new leader checks all logins at once.
+	harness.Must(t, s.Registry.SetPassword(harness.RegUser, harness.RegHash))
+	defer func() { harness.Must(t, s.Registry.SetPassword(harness.RegUser, harness.RegNewHash)) }()
+	harness.Must(t, s.Host(1).Daemon().Stop(t.Context()))
+	harness.StartDaemon(t, s.Host(1))
+	harness.WaitFor(t, "the problem", func() (string, bool) {
+		out, _ := harness.ExitCode(t, s.Host(1), "problems")
+		return out, strings.Contains(out, "shoal registry login --username "+harness.RegUser+" "+s.Registry.Addr)
+	})
+
+	before, err := s.Running(t, "team-a_web", s.Hosts()...)
+	harness.Must(t, err)
+	program := fmt.Sprintf(`#!/bin/sh
+echo '{"Username": "%s", "Secret": "%s"}'`, harness.RegUser, harness.RegPassword)
+	// The host has mounts of its own, so no other sees the program.
+	admin.Expect(t, "mount -t tmpfs tmpfs /usr/local/sbin && cd /usr/local/sbin && echo "+harness.Quoted(program)+" >docker-credential-lab && chmod +x *", 0)
+	defer admin.Expect(t, "umount /usr/local/sbin", 0)
+	admin.Expect(t, "shoal registry login --program lab "+s.Registry.Addr+" && shoal registry ls", 0, "docker-credential-lab", "team-*", "accepted")
+	if after, err := s.Running(t, "team-a_web", s.Hosts()...); err != nil || !slices.Equal(before, after) {
+		t.Errorf("containers were %v, are %v, %v", before, after, err)
+	}
+	moveAndRollBack(t, s, admin)
+}
+
+// moveAndRollBack has a node without the images pull both with the newest password.
+func moveAndRollBack(t *testing.T, s *harness.RegistrySite, admin harness.User) {
+	from := s.ByName(strings.TrimSpace(admin.Expect(t, "shoal service ps -f desired-state=running --format {{.Node}} team-a_web", 0)))
+	to := harness.Others(s.Hosts()[1:], from)[0]
+	harness.EngineDocker(t, to, "container", "prune", "-f")
+	harness.EngineDocker(t, to, "image", "prune", "-af")
+	admin.Expect(t, "shoal node update --availability drain "+from.Name, 0)
+	defer admin.Expect(t, "shoal node update --availability active "+from.Name, 0)
+	harness.AwaitOutput(t, s.Host(1), "service ps --format {{.Node}}:{{.CurrentState}} team-a_web", to.Name+":Running")
+	admin.Expect(t, "shoal stack rollback team-a", 0)
+	onOneDigest(t, s, "team-a_web", "login-1")
+}
