@@ -90,9 +90,9 @@ func collectImages(t *testing.T, site *harness.Site) {
 	left := ""
 	harness.WaitFor(t, "the collection", func() (string, bool) {
 		left = harness.EngineDocker(t, h2, "images", "-aq", "--no-trunc")
-		return left, !strings.Contains(left, ids["old"]) && !strings.Contains(left, ids["spare"])
+		return left, !strings.Contains(left, ids["old"]) && !strings.Contains(left, ids["spare"]) && !strings.Contains(left, ids["last"])
 	})
-	harness.Contains(t, left, ids["own"], ids["kept"], ids["last"])
+	harness.Contains(t, left, ids["own"], ids["kept"])
 
 	total, _ := hostinfo.Memory()
 	s.CreateService(t, "big", fmt.Sprint("--constraint node.hostname==h2 --reserve-memory ", total-512<<20))

@@ -23,16 +23,22 @@ const maxHolders = 64
 // InventoryFunc returns the images of a node.
 type InventoryFunc func(ctx context.Context, nodeID string) (assignment.ImageInventory, error)
 
-// Unused returns the IDs of the images that a node may remove. v must have all acknowledged writes.
+// Unused returns the IDs of the images that a node may remove, in that order. v must have all acknowledged writes.
 func Unused(ctx context.Context, v *state.View, nodeID string, images []assignment.Image, ask InventoryFunc) (ids []string) {
 	kept := keptImages(v)
 	elsewhere := sync.OnceValue(func() map[string]bool { return heldElsewhere(ctx, v, nodeID, ask) })
+	var ofRevisions []assignment.Image
 	for _, img := range images {
-		if !kept.has(img) && (img.BuiltID == "" || elsewhere()[img.BuiltID]) {
+		isKept := kept.has(img)
+		switch {
+		case isKept && img.LowSpace:
+			ofRevisions = append(ofRevisions, img)
+		case isKept:
+		case img.LowSpace || img.BuiltID == "" || elsewhere()[img.BuiltID]:
 			ids = append(ids, img.ID)
 		}
 	}
-	return ids
+	return append(ids, ofOldRevisions(v, ofRevisions)...)
 }
 
 // heldElsewhere returns the images of which a copy survives even if all nodes collect at once. A node relies
@@ -68,17 +74,32 @@ func keptImages(v *state.View) imageSet {
 }
 
 func (set imageSet) add(s api.ServiceSpec) {
-	run := query.Deref(s.Run)
-	set[imageKey(cmp.Or(run.ImageID, query.Deref(s.TaskTemplate.ContainerSpec).Image))] = true
-	for _, c := range slices.Concat(run.InitContainers, run.Sidecars) {
-		set[imageKey(c.Spec.Image)] = true
+	for _, key := range keysOfSpec(s) {
+		set[key] = true
 	}
 }
 
 func (set imageSet) has(img assignment.Image) bool {
+	return slices.ContainsFunc(keysOfImage(img), func(key string) bool { return set[key] })
+}
+
+func keysOfSpec(s api.ServiceSpec) []string {
+	run := query.Deref(s.Run)
+	keys := []string{imageKey(cmp.Or(run.ImageID, query.Deref(s.TaskTemplate.ContainerSpec).Image))}
+	for _, c := range slices.Concat(run.InitContainers, run.Sidecars) {
+		keys = append(keys, imageKey(c.Spec.Image))
+	}
+	return keys
+}
+
+func keysOfImage(img assignment.Image) (keys []string) {
 	shortID := fmt.Sprintf("%.12s", strings.TrimPrefix(img.ID, "sha256:"))
-	refs := append([]string{img.ID, shortID, img.BuiltID}, img.Names...)
-	return slices.ContainsFunc(refs, func(ref string) bool { return set[imageKey(ref)] })
+	for _, ref := range append([]string{img.ID, shortID, img.BuiltID}, img.Names...) {
+		if ref != "" {
+			keys = append(keys, imageKey(ref))
+		}
+	}
+	return keys
 }
 
 // imageKey returns the digest or ID in a reference, or else its full name with a tag.
