@@ -1,11 +1,16 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/http"
+	"strings"
 
 	"shoal/api"
+	"shoal/api/appspec"
 	"shoal/internal/apierr"
+	"shoal/manager/binding"
 	"shoal/manager/image"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -34,6 +39,75 @@ func (a *API) missingStackImages(v *state.View, r *http.Request) ([]api.MissingI
 		images = append(images, builtImages(revision.Number, revision.Spec.Services...)...)
 	}
 	return a.missingImages(r.Context(), v, images), r.Context().Err()
+}
+
+// checkServiceImage returns the refusal of a rollback to a revision whose image is missing; 0: the previous one.
+// Like the other checks here, it asks nodes, so it runs before the plan. The plan returns its error,
+// so that the plan's own errors come first, and a repeated request gets its first response.
+func (a *API) checkServiceImage(ctx context.Context, ref string, to uint64) error {
+	v, err := a.config.Linearizable(ctx)
+	if err != nil {
+		return err
+	}
+	s, err := query.FindService(v, ref)
+	if err != nil {
+		return err
+	}
+	r := v.Revision(s.ID, cmp.Or(to, s.PreviousRevision))
+	if r == nil {
+		return nil
+	}
+	return a.checkImages(ctx, v, "service "+s.Spec.Name, "shoal service history "+s.Spec.Name, builtImageOf(s, r))
+}
+
+func (a *API) checkStackImages(ctx context.Context, name string, to uint64) error {
+	v, err := a.config.Linearizable(ctx)
+	if err != nil || v.Stack(name) == nil {
+		return err
+	}
+	r := query.Deref(v.StackRevision(name, cmp.Or(to, query.DefaultRollback(v.Whole(), name))))
+	return a.checkImages(ctx, v, "stack "+name, "shoal stack history "+name, builtImages(r.Number, r.Spec.Services...))
+}
+
+func (a *API) checkReleaseImages(ctx context.Context, name string, request appspec.Rollback) error {
+	v, err := a.config.Linearizable(ctx)
+	if err != nil || v.Release(name) == nil {
+		return err
+	}
+	to := cmp.Or(request.To, appspec.RollbackTarget(v.Release(name).History, request.WithData))
+	content := query.Deref(v.Whole().ReleaseContent(name, to)).Content
+	return a.checkImages(ctx, v, "release "+name, "shoal app history "+name, builtImages(to, content.Spec.Services...))
+}
+
+// checkImages takes the images of one revision of owner, and the command that lists the others.
+func (a *API) checkImages(ctx context.Context, v *state.View, owner, historyCommand string, images []api.MissingImage) error {
+	missing := a.missingImages(ctx, v, images)
+	if len(missing) == 0 {
+		return nil
+	}
+	var services []string
+	for _, m := range missing {
+		services = append(services, m.Service)
+	}
+	return apierr.Precondition(`revision %d of %s cannot be restored, because no node has the image that was built for %s%s: `+
+		`choose another revision from "%s", or deploy that version's source again`,
+		missing[0].Revision, owner, strings.Join(services, ", "), exceptDownNodes(v), historyCommand)
+}
+
+func exceptDownNodes(v *state.View) string {
+	var down []string
+	for n := range v.Nodes() {
+		if binding.Down(n) {
+			down = append(down, query.NodeName(v, n.ID))
+		}
+	}
+	switch len(down) {
+	case 0:
+		return ""
+	case 1:
+		return fmt.Sprintf(" (node %s is down, and may have it)", down[0])
+	}
+	return fmt.Sprintf(" (%d nodes are down, and may have it)", len(down))
 }
 
 // missingImages never returns nil, which would be null in a response.

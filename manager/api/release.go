@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strconv"
@@ -30,7 +31,7 @@ func (a *API) addReleaseRoutes(add func(method, pattern string, h handler)) {
 	add("GET", path+"/revisions/{number}", objectReader(a, release.Find, a.releaseContent))
 	add("GET", path+"/revisions/{number}/details", objectReader(a, release.Find, releaseDetails))
 	add("POST", path, withBody(a.deployRelease))
-	add("POST", path+"/rollback", changeRelease(a, (*release.Planner).Rollback))
+	add("POST", path+"/rollback", withBody(a.rollBackRelease))
 	add("POST", path+"/test", changeRelease(a, (*release.Planner).Test))
 	add("POST", path+"/uninstall", changeRelease(a, (*release.Planner).Uninstall))
 	add("POST", path+"/cancel", a.changer(release.PlanCancel))
@@ -92,10 +93,18 @@ func (a *API) deployRelease(w http.ResponseWriter, r *http.Request, d appspec.De
 		func(p *release.Planner) (appspec.Result, error) { return p.Deploy(d) })
 }
 
+func (a *API) rollBackRelease(w http.ResponseWriter, r *http.Request, request appspec.Rollback, body []byte) error {
+	refusal := a.checkReleaseImages(r.Context(), r.PathValue("name"), request)
+	return a.writeRelease(w, r, body, request.Common(), a.hostNetworks(r.Context()), func(p *release.Planner) (appspec.Result, error) {
+		result, err := p.Rollback(request)
+		return result, cmp.Or(err, refusal)
+	})
+}
+
 // changeRelease returns the handler of an operation that uses stored content.
 func changeRelease[T interface{ Common() appspec.Options }](a *API, plan func(*release.Planner, T) (appspec.Result, error)) handler {
 	return withBody(func(w http.ResponseWriter, r *http.Request, request T, body []byte) error {
-		return a.writeRelease(w, r, body, request.Common(), a.hostNetworks(r.Context()), // rollbacks and hooks create networks
+		return a.writeRelease(w, r, body, request.Common(), a.hostNetworks(r.Context()), // hooks create networks
 			func(p *release.Planner) (appspec.Result, error) { return plan(p, request) })
 	})
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -53,7 +54,10 @@ func (a *API) planUpdate(w http.ResponseWriter, r *http.Request, sent wireSpec) 
 		return nil, err
 	}
 	var warnings []string
-	if !u.Rollback {
+	var refusal error
+	if u.Rollback {
+		refusal = a.checkServiceImage(r.Context(), u.Ref, 0)
+	} else {
 		warnings = a.prepareService(r, &u.Spec)
 	}
 	warnings = append(warnings, fieldWarnings(w)...)
@@ -62,7 +66,7 @@ func (a *API) planUpdate(w http.ResponseWriter, r *http.Request, sent wireSpec) 
 		response := swarm.ServiceUpdateResponse{Warnings: slices.Clone(warnings)}
 		u.Warn = func(text string) { response.Warnings = append(response.Warnings, text) }
 		changes, err := control.PlanServiceUpdate(v, u)
-		if err != nil {
+		if err = cmp.Or(err, refusal); err != nil {
 			return nil, outcome{}, err
 		}
 		if u.Rollback {
@@ -144,5 +148,9 @@ func (a *API) rollBackService(w http.ResponseWriter, r *http.Request) error {
 		}
 		to = n
 	}
-	return a.steer(control.RollBack(to))(w, r)
+	refusal := a.checkServiceImage(r.Context(), r.PathValue("id"), to)
+	return a.steer(func(v *state.View, s *state.Service, now time.Time) ([]state.Change, error) {
+		changes, err := control.RollBack(to)(v, s, now)
+		return changes, cmp.Or(err, refusal)
+	})(w, r)
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"strings"
@@ -159,8 +160,10 @@ func (a *API) rollBackStack(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	request := deploy.Rollback{To: to, RerunJobs: rerun, Hosts: a.hostNetworks(r.Context())}
+	refusal := a.checkStackImages(r.Context(), name, to)
 	return a.writeStack(w, r, nil, plan, r.URL.Query().Get("message"), func(v *state.View) (*deploy.StackPlan, error) {
-		return deploy.PlanRollback(v, name, request, time.Now(), id.New)
+		p, err := deploy.PlanRollback(v, name, request, time.Now(), id.New)
+		return p, cmp.Or(err, refusal)
 	})
 }
 
