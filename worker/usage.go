@@ -4,7 +4,9 @@ import (
 	"net/http"
 	"path/filepath"
 
+	apiusage "shoal/api/usage"
 	"shoal/internal/taskstate"
+	"shoal/internal/wire"
 	"shoal/worker/engine"
 	"shoal/worker/usage"
 )
@@ -22,7 +24,13 @@ func (w *Worker) newSampler() *usage.Sampler {
 }
 
 // ServeUsage serves the measurements of this node to a manager.
-func (w *Worker) ServeUsage(rw http.ResponseWriter, r *http.Request) { w.sampler.ServeHTTP(rw, r) }
+func (w *Worker) ServeUsage(rw http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == apiusage.SpacePath {
+		wire.HandleJSON(w.measureSpace)(rw, r)
+		return
+	}
+	w.sampler.ServeHTTP(rw, r)
+}
 
 // containers lists the containers to sample.
 func (w *Worker) containers() []usage.Container {

@@ -43,6 +43,8 @@ type Engine struct {
 
 	liveRestore bool
 
+	measuring sync.Mutex // see systemDF
+
 	layers atomic.Pointer[map[string][]string] // by image ID, as of the last HeldLayers
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/image"
+	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/api/types/versions"
 	"github.com/docker/docker/client"
 
@@ -59,7 +60,7 @@ func (e *Engine) detectsMissingLayers(ctx context.Context) (bool, error) {
 		return err == nil, err
 	}
 	info, err := e.client().Info(ctx)
-	usesContainerd := slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
+	usesContainerd := hasContainerdStore(info)
 	return err == nil && !usesContainerd, kind(err)
 }
 
@@ -95,4 +96,8 @@ func (e *Engine) LoadRestricted(ctx context.Context, archive io.Reader, allowed 
 		return "", nil, refusal
 	}
 	return id, layers, err
+}
+
+func hasContainerdStore(info system.Info) bool {
+	return slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/worker/engine"
 )
 
@@ -43,17 +44,9 @@ func (c *Collector) findExpired(ctx context.Context) ([]engine.ListedImage, erro
 		return nil, err
 	}
 	images, request := c.candidates(all)
-	for i, img := range request { // as a mere name, it does not make the leader keep the last copy
-		if img.BuiltID != "" {
-			request[i].Names = append(img.Names, img.BuiltID)
-			request[i].BuiltID = ""
-		}
-	}
-	var unused []string
-	if len(request) > 0 {
-		if unused, err = c.cfg.Unused(ctx, request); err != nil {
-			return nil, err
-		}
+	unused, err := c.askUnused(ctx, request)
+	if err != nil {
+		return nil, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -72,6 +65,20 @@ func (c *Collector) findExpired(ctx context.Context) ([]engine.ListedImage, erro
 		c.saveLocked()
 	}
 	return images, nil
+}
+
+// askUnused returns the IDs of the images that no revision uses.
+func (c *Collector) askUnused(ctx context.Context, request []assignment.Image) ([]string, error) {
+	if len(request) == 0 {
+		return nil, nil
+	}
+	for i, img := range request { // as a mere name, it does not make the leader keep the last copy
+		if img.BuiltID != "" {
+			request[i].Names = append(img.Names, img.BuiltID)
+			request[i].BuiltID = ""
+		}
+	}
+	return c.cfg.Unused(ctx, request)
 }
 
 // noteUnusedLocked starts the expiry of the unused images, and ends that of the others.

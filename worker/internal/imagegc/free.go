@@ -43,7 +43,7 @@ func (c *Collector) collect(ctx context.Context, margin int64) error {
 	if err != nil {
 		return err
 	}
-	for isLow() && ctx.Err() == nil {
+	for isLow() && !c.awaitsAdoption() && ctx.Err() == nil {
 		img, ok := queue.next(c.building.Load() > 0)
 		if !ok {
 			break

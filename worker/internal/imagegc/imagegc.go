@@ -88,9 +88,9 @@ func New(cfg Config) *Collector {
 
 // Run collects images until ctx ends.
 func (c *Collector) Run(ctx context.Context) error {
-	var nextExpiry, restUntil time.Time
+	var nextExpiry time.Time
 	isTagged := false
-	rest := backoff.Backoff{Min: checkEvery, Max: maxRest}
+	rest := restPeriod{Backoff: backoff.Backoff{Min: checkEvery, Max: maxRest}}
 	for backoff.Pause(ctx, checkEvery) == nil {
 		isTagged = isTagged || c.tagRecorded(ctx) == nil
 		if c.cfg.Expiry > 0 && !time.Now().Before(nextExpiry) {
@@ -99,17 +99,34 @@ func (c *Collector) Run(ctx context.Context) error {
 				c.cfg.Log.Info("expired images cannot be determined", "error", err)
 			}
 		}
-		isLow := c.cfg.Spare() < 0
-		if c.hasGrown.Swap(false) || !isLow {
-			restUntil = time.Time{}
-			rest.Reset()
-		}
-		if isLow && !time.Now().Before(restUntil) {
-			c.free(ctx, 0)
-			restUntil = time.Now().Add(rest.Next())
-		}
+		c.relieve(ctx, &rest)
 	}
 	return ctx.Err()
+}
+
+// restPeriod delays the next collection while they do not free enough.
+type restPeriod struct {
+	backoff.Backoff
+	until time.Time
+}
+
+func (r *restPeriod) end() {
+	r.until = time.Time{}
+	r.Reset()
+}
+
+// relieve frees space if it is low, unless that has just failed and nothing has been added since.
+func (c *Collector) relieve(ctx context.Context, rest *restPeriod) {
+	if c.hasGrown.Swap(false) {
+		rest.end()
+	}
+	if c.cfg.Spare() < 0 && !time.Now().Before(rest.until) {
+		c.free(ctx, 0)
+		rest.until = time.Now().Add(rest.Next())
+	}
+	if c.cfg.Spare() >= 0 {
+		rest.end()
+	}
 }
 
 // candidates returns the recorded images that no user has tagged, oldest first.
