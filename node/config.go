@@ -50,7 +50,7 @@ type Config struct {
 
 	// ReservedMemory is kept out of the scheduler's reach, in bytes.
 	ReservedMemory int64
-	// ImageGCFree is the percentage of free disk space below which unused images are removed; 0: never.
+	// ImageGCFree is the percentage of free disk space below which the build cache and old images are removed; 0: never.
 	ImageGCFree int64
 	// ImageExpiry is how long an image stays after the last revision that used it; 0: until disk space is low.
 	ImageExpiry time.Duration

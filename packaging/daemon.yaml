@@ -22,7 +22,7 @@
 # Memory for the host, which tasks cannot reserve. None by default.
 #reserve-memory: 512M
 
-# Remove unused images below this percentage of free disk space. 0 turns it off.
+# Remove the build cache and old images below this percentage of free disk space. 0 turns it off.
 #image-gc-free: 15
 
 # Remove images that no revision has used for this long. 0 turns it off, and so does image-gc-free: 0.

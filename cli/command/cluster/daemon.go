@@ -77,7 +77,7 @@ func newDaemonFlags() (*daemonFlags, *command.Flags) {
 	f.Add(&command.Span{P: &d.electionTimeout, Least: 500 * time.Millisecond}, "duration", "election-timeout", "Time without a leader heartbeat before an election, at most 2s").Def("500ms")
 	f.Add(&command.Span{P: &d.diskTimeout, Least: time.Second}, "duration", "disk-timeout", "Time a Raft log write may take before other managers take over").Def("5s")
 	f.Add(&command.Integer{P: &d.imageGCFree, Min: 0, Max: 100}, "percent", "image-gc-free",
-		"Remove unused images below this percentage of free disk space, or 0 for never").Def(strconv.Itoa(defaultImageGCFree))
+		"Remove the build cache and old images below this percentage of free disk space, or 0 for never").Def(strconv.Itoa(defaultImageGCFree))
 	f.Add(&command.Span{P: &d.imageExpiry}, "duration", "image-expiry", "Remove images that no revision has used for this long, or 0 for never").Def("72h")
 	f.Func(func(text string) error {
 		retention, err := timeutil.ParseDuration(text)

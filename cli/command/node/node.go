@@ -24,7 +24,7 @@ func Command(s *command.Shell) *command.Command {
 			nodeAvailability(s, "activate", "Resume scheduling tasks on nodes", swarm.NodeAvailabilityActive),
 			nodeAdd(s),
 			nodeRole(s, "demote", "Demote managers to workers", swarm.NodeRoleWorker),
-			nodeDrain(s),
+			nodeDf(s), nodeDrain(s),
 			nodeInspect(s), nodeList(s), nodeMaintain(s),
 			nodeAvailability(s, "pause", "Stop scheduling new tasks on nodes", swarm.NodeAvailabilityPause),
 			nodeRole(s, "promote", "Promote workers to managers", swarm.NodeRoleManager),

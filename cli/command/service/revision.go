@@ -16,6 +16,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/internal/restorable"
 	"shoal/cli/progress"
 )
 
@@ -24,17 +25,36 @@ func serviceHistory(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "history", Operands: "[OPTIONS] SERVICE", Short: "List the revisions of a service",
 		Long: "Each change to a service's specification creates a revision. The last 10 are kept, plus any that still have tasks.\n" +
-			"See also: shoal service diff, shoal service rollback --to.",
+			"One with 'no image' cannot be restored. See also: shoal service diff, shoal service rollback --to.",
 		Flags: f, Min: 1, Max: 1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
 			h, err := apiClient.ServiceRevisions(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			s.ReportSpecs(h.Revisions)
-			return format.Write(s.Out, format.RevisionTable(), l.Format, l.Quiet, format.RevisionRows(h, time.Now()))
+			var missing restorable.Missing
+			if !l.Quiet && slices.ContainsFunc(h.Revisions, func(r api.Revision) bool { return restorable.IsBuilt(r.Run) }) {
+				images, err := apiClient.ListMissingServiceImages(ctx, h.ServiceID)
+				missing = restorable.Collect(s, images, err)
+			}
+			defer missing.Explain(s)
+			rows := format.RevisionRows(h, time.Now())
+			entries := make([]historyEntry, len(h.Revisions))
+			for i, r := range h.Revisions {
+				rows[i].Note = missing.Mark(r.Number, rows[i].Note)
+				entries[i] = historyEntry{Revision: r, MissingImages: missing[r.Number]}
+			}
+			s.ReportSpecs(entries)
+			return format.Write(s.Out, format.RevisionTable(), l.Format, l.Quiet, rows)
 		}),
 	}
+}
+
+// historyEntry is a revision for --output.
+type historyEntry struct {
+	api.Revision
+	// MissingImages has the service's name if no node has its built image, as in the history of a stack.
+	MissingImages []string `json:",omitempty"`
 }
 
 func serviceDiff(s *command.Shell) *command.Command {

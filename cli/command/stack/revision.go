@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -16,6 +17,7 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/command/service"
 	"shoal/cli/format"
+	"shoal/cli/internal/restorable"
 )
 
 func stackRevisions(ctx context.Context, api *client.Client, name string) (all []stackspec.Revision, err error) {
@@ -32,7 +34,7 @@ func stackHistory(s *command.Shell) *command.Command {
 	l, f := command.NewList("revision numbers")
 	return &command.Command{
 		Name: "history", Operands: "[OPTIONS] STACK", Short: "List the revisions of a stack",
-		Long: "Each deployment that changes the stack creates a revision. The last 25 are kept.\n" +
+		Long: "Each deployment that changes the stack creates a revision. The last 25 are kept. One with 'no image' cannot be restored.\n" +
 			"A commit that ends in '+' had local changes. --format also supports .Author, .Subject, .Message, .Outcome, .Changed and .Images.\n" +
 			"See also: shoal history, shoal stack diff, shoal stack rollback --to, shoal stack get --revision.",
 		Flags: f, Min: 1, Max: 1, Completes: "stack",
@@ -41,10 +43,25 @@ func stackHistory(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			s.Report(historyEntries(all))
-			return format.Write(s.Out, format.StackRevisions(), l.Format, l.Quiet, format.StackRevisionRows(all, time.Now()))
+			var missing restorable.Missing
+			if !l.Quiet && slices.ContainsFunc(all, hasBuiltImage) {
+				images, err := api.ListMissingStackImages(ctx, args[0])
+				missing = restorable.Collect(s, images, err)
+			}
+			defer missing.Explain(s)
+			rows := format.StackRevisionRows(all, time.Now())
+			for i, r := range all {
+				rows[i].Status = missing.Mark(r.Number, rows[i].Status)
+				rows[i].Note = missing.Mark(r.Number, rows[i].Note)
+			}
+			s.Report(historyEntries(all, missing))
+			return format.Write(s.Out, format.StackRevisions(), l.Format, l.Quiet, rows)
 		}),
 	}
+}
+
+func hasBuiltImage(r stackspec.Revision) bool {
+	return slices.ContainsFunc(r.Spec.Services, func(s stackspec.Service) bool { return restorable.IsBuilt(s.Run) })
 }
 
 // historyEntry is a revision for --output. It has no spec, whose variables may be passwords.
@@ -52,11 +69,13 @@ type historyEntry struct {
 	stackspec.Revision
 	Spec      *stackspec.Spec `json:",omitempty"`
 	NewImages []string
+	// MissingImages names the services whose built image no node has.
+	MissingImages []string `json:",omitempty"`
 }
 
-func historyEntries(all []stackspec.Revision) (entries []historyEntry) {
+func historyEntries(all []stackspec.Revision, missing restorable.Missing) (entries []historyEntry) {
 	for i, r := range all {
-		entries = append(entries, historyEntry{Revision: r, NewImages: append([]string{}, specdiff.NewImages(all, i)...)})
+		entries = append(entries, historyEntry{Revision: r, NewImages: append([]string{}, specdiff.NewImages(all, i)...), MissingImages: missing[r.Number]})
 	}
 	return entries
 }

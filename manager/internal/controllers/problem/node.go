@@ -127,7 +127,7 @@ func fullDisks(f facts) []condition {
 			object := nodeObject(f.view, n.ID)
 			found = append(found, condition{
 				key: key, object: object, grace: diskGrace, summary: "a disk of node " + object.Name + " is nearly full",
-				cause: strings.Join(causes, "; "), fix: `free space on the node; "docker system df" shows what uses it`,
+				cause: strings.Join(causes, "; "), fix: `free space on the node; "shoal node df ` + object.Name + `" shows what uses it`,
 			})
 		case !isClear:
 			found = append(found, unknown(key))
