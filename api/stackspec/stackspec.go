@@ -28,6 +28,15 @@ const ImageLabel = "com.docker.stack.image"
 // OneOffLabel is on the temporary service of "shoal run" and its container, with the name of the original service.
 const OneOffLabel = "shoal.one-off"
 
+// GeneratedLabel is on every version of a secret that a deploy has listed in Spec.GeneratedSecrets. Managers set it.
+const GeneratedLabel = "shoal.generated"
+
+// The values of GeneratedLabel.
+const (
+	GeneratedKept     = "kept"     // until a user removes the secret
+	GeneratedExpiring = "expiring" // until no volume or backup of its removed stack is left
+)
+
 // Spec is a stack as one deploy describes it. Names are those of the cluster:
 // STACK_KEY, unless the file gives one. Lists are sorted by name.
 //
@@ -48,6 +57,9 @@ type Spec struct {
 	ExternalVolumes []string           `json:",omitempty" level:"2"`
 	// Quota limits the stack in addition to the quotas of admins.
 	Quota quotaspec.Amounts `json:",omitzero" level:"4"`
+	// GeneratedSecrets names the Secrets that have no Data, because the managers create their value once.
+	// It does not roll back, and outlives the stack. In a revision, such secrets have GeneratedLabel instead.
+	GeneratedSecrets []string `json:",omitempty" level:"5"`
 }
 
 // Service is one service of a stack.
@@ -162,6 +174,8 @@ type Stack struct {
 	// Author and Commit are those of Revision.
 	Author string `json:",omitempty"`
 	Commit Commit `json:",omitzero"`
+	// GeneratedSecrets are not among Secrets, and are not removed with the stack.
+	GeneratedSecrets []string `json:",omitempty"`
 }
 
 // TaskLogs are the last lines of a task's output, without the values of its secrets.

@@ -60,6 +60,8 @@ func (c *converter) buildSecrets(p path, refs []types.ServiceSecretConfig) map[s
 			c.fail(p, "secret %s is not declared: add it to the top-level secrets", ref.Source)
 		case bool(declared.External):
 			c.fail(p, "secret %s is external, but a build cannot read the cluster's secrets: set file or environment", ref.Source)
+		case c.isGenerated(c.secret(ref.Source)):
+			c.fail(p, "secret %s is generated, but a build cannot read the cluster's secrets: set file or environment", ref.Source)
 		default:
 			secrets[cmp.Or(ref.Target, ref.Source)], _ = c.content(c.secret(ref.Source)) // it reports its own failures
 		}

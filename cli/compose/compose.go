@@ -123,7 +123,7 @@ func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 		return nil, err
 	}
 	in.env[projectName] = name
-	model, p, err := merge(ctx, in)
+	model, p, err := merge(ctx, in, s.origin.hasGenerated())
 	if err != nil {
 		return nil, s.locate(err)
 	}

@@ -22,6 +22,8 @@ import (
 // converter makes a stack of a project. It goes on after a problem, so that all
 // of them are told at once.
 type converter struct {
+	generated []string // names of the secrets with x-generate
+
 	stack        string
 	in           *input
 	model        map[string]any
@@ -85,6 +87,7 @@ func (c *converter) spec() (s stackspec.Spec) {
 	s.ExternalVolumes = c.externalVolumes()
 	s.Networks = c.networks()
 	s.Secrets, s.Configs = append(c.secrets(), c.shipped...), c.configs()
+	s.GeneratedSecrets = slices.Sorted(slices.Values(c.generated))
 	c.useVariableSecrets(&s)
 	slices.SortFunc(s.Services, func(a, b stackspec.Service) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(s.Networks, func(a, b network.CreateRequest) int { return cmp.Compare(a.Name, b.Name) })

@@ -22,8 +22,8 @@ import (
 func silenceLibrary() { logrus.SetOutput(io.Discard) }
 
 // merge has compose-go make one project of all files. model is the same as
-// plain values, with the keys that the files have.
-func merge(ctx context.Context, in *input) (model map[string]any, p *types.Project, err error) {
+// plain values, with the keys that the files have. generates means that one of them has x-generate.
+func merge(ctx context.Context, in *input, generates bool) (model map[string]any, p *types.Project, err error) {
 	defer func() {
 		// It follows values without asking for their type. The scan has checked
 		// them, but not what merging makes of them.
@@ -42,6 +42,7 @@ func merge(ctx context.Context, in *input) (model map[string]any, p *types.Proje
 		o.SkipNormalization, o.SkipConsistencyCheck, o.SkipDefaultValues = true, true, true
 		o.SkipResolveEnvironment, o.SkipResolveLabels = true, true
 		o.Profiles, o.SkipInterpolation = in.profiles, in.raw
+		o.SkipValidation = generates
 		o.ResolvePaths = in.rendered == nil
 		o.Interpolate.Substitute = func(text string, look template.Mapping) (string, error) {
 			if in.rendered != nil { // interpolation still has to convert strings to numbers and booleans
@@ -57,6 +58,9 @@ func merge(ctx context.Context, in *input) (model map[string]any, p *types.Proje
 	}
 	model, err = loader.LoadModelWithContext(ctx, details, options)
 	err = cmp.Or(expanded.err(), err)
+	if err == nil && generates {
+		err = validateWithGenerated(model)
+	}
 	if err != nil || in.raw {
 		return model, nil, err
 	}

@@ -27,14 +27,16 @@ func Merged(ctx context.Context, to io.Writer, o Options, raw bool) error {
 	}
 	name := cmp.Or(o.Stack, s.name, in.env[projectName])
 	in.env[projectName] = name
-	model, _, err := merge(ctx, in)
+	scanned := s
+	if raw {
+		scanned = newScan(in)
+		scanned.main() // only to find keys; its findings may be due to variables
+	}
+	model, _, err := merge(ctx, in, scanned.origin.hasGenerated())
 	if err != nil {
 		return s.locate(err)
 	}
-	if raw {
-		s.main() // only to find the steps; its findings may be due to variables
-	}
-	s.origin.replaceSteps(model)
+	scanned.origin.replaceSteps(model)
 	secrets, _ := model["secrets"].(map[string]any)
 	for _, secret := range secrets {
 		fields, _ := secret.(map[string]any)

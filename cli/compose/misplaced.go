@@ -38,6 +38,7 @@ func newExtensionTable() (t extensionTable) {
 	t.add(service, []extension.Key{{Name: hookKey}, {Name: "x-task-templates"}}) // of charts
 	t.add(service.next("pre_start"), container)
 	t.add(at("volumes", anyName), new(extension.Volume).Keys())
+	t.add(at("secrets", anyName), extension.Secret(new(bool)))
 	t.add("", extension.Context(new(string)))
 	t.add("", extension.Connect(new([]string)))
 	t.add("", extension.ShippedFiles(new(string)))

@@ -23,14 +23,15 @@ type object struct {
 	most     int64
 	external *[]string
 	types.FileObjectConfig
+	isGenerated bool
 }
 
 func (c *converter) secret(key string) object {
-	return object{at("secrets", key), "secret", maxSecret, &c.external.Secrets, types.FileObjectConfig(c.p.Secrets[key])}
+	return object{at("secrets", key), "secret", maxSecret, &c.external.Secrets, types.FileObjectConfig(c.p.Secrets[key]), false}
 }
 
 func (c *converter) config(key string) object {
-	return object{at("configs", key), "config", maxConfig, &c.external.Configs, types.FileObjectConfig(c.p.Configs[key])}
+	return object{at("configs", key), "config", maxConfig, &c.external.Configs, types.FileObjectConfig(c.p.Configs[key]), false}
 }
 
 // named is what an object is called in the cluster.
@@ -47,7 +48,12 @@ func (c *converter) secrets() (out []swarm.SecretSpec) {
 		if c.onlyForBuilds(key) {
 			continue
 		}
-		if a, data, ok := c.object(key, c.secret(key), names); ok {
+		o := c.secret(key)
+		o.isGenerated = c.isGenerated(o)
+		if a, data, ok := c.object(key, o, names); ok {
+			if o.isGenerated {
+				c.generated = append(c.generated, a.Name)
+			}
 			out = append(out, swarm.SecretSpec{Annotations: a, Data: data, Templating: templating(c.p.Secrets[key].TemplateDriver)})
 		}
 	}
@@ -90,6 +96,9 @@ func (c *converter) object(key string, o object, names map[string]string) (a swa
 		c.fail(o.path, "name %s is longer than %d characters: shorten it", a.Name, longest)
 	}
 	a.Labels = c.labelled(o.Labels)
+	if o.isGenerated {
+		return a, nil, true
+	}
 	data, ok = c.content(o)
 	switch {
 	case !ok:
@@ -121,7 +130,7 @@ func (c *converter) content(o object) ([]byte, bool) {
 	case o.Driver != "": // refused for that
 		return nil, false
 	}
-	c.fail(o.path, "no content: set file or environment, or external: true if it already exists in the cluster")
+	c.fail(o.path, "no content: set file, environment or x-generate: true, or external: true if it already exists in the cluster")
 	return nil, false
 }
 

@@ -4371,6 +4371,11 @@ components:
             type: string
           nullable: true
           type: array
+        GeneratedSecrets:
+          items:
+            type: string
+          nullable: true
+          type: array
         Networks:
           items:
             $ref: '#/components/schemas/network.CreateRequest'
@@ -4405,6 +4410,11 @@ components:
           type: string
         FailureLogs:
           $ref: '#/components/schemas/stackspec.TaskLogs'
+        GeneratedSecrets:
+          items:
+            type: string
+          nullable: true
+          type: array
         Message:
           type: string
         Name:

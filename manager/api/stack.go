@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -136,10 +137,27 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return nil, err
 		}
+		if err := checkReadable(v, r, p.ReadFrom); err != nil {
+			return nil, err
+		}
 		warnings, err := gitsource.CheckAdoption(v, name, authz.CallerOf(r.Context()).Credential, d.Spec, p.Out.Actions)
 		p.Out.Warnings = append(p.Out.Warnings, warnings...)
 		return p, err
 	})
+}
+
+// checkReadable refuses to copy the secrets of services in which the caller could not run a command.
+func checkReadable(v *state.View, r *http.Request, services []*state.Service) error {
+	rights := authz.CallerOf(r.Context()).Rights
+	if rights == nil {
+		return nil
+	}
+	for _, s := range services {
+		if err := rbac.CheckExec(v.Whole(), *rights, &state.Task{ServiceID: s.ID, Revision: s.Revision}); err != nil {
+			return fmt.Errorf("a generated secret would take over the value that service %s has now: %w", s.Spec.Name, err)
+		}
+	}
+	return nil
 }
 
 func (a *API) rollBackStack(w http.ResponseWriter, r *http.Request) error {

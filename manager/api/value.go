@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/api/types/versions"
@@ -137,7 +138,23 @@ func (a *API) removeValue(k query.ValueKind) handler {
 		ref := r.PathValue("id")
 		return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
 			changes, err := control.PlanValueRemoval(k, v, ref)
+			if err == nil {
+				err = checkDockerRemoval(v, r, changes)
+			}
 			return changes, outcome{status: http.StatusNoContent}, err
 		})
 	}
+}
+
+// checkDockerRemoval keeps generated secrets from "docker stack rm", which removes all that have the stack's label, but leaves its volumes.
+func checkDockerRemoval(v *state.View, r *http.Request, changes []state.Change) error {
+	if !strings.HasPrefix(r.UserAgent(), "Docker-Client/") {
+		return nil
+	}
+	for _, c := range changes {
+		if s := v.Secret(c.Key()); s.IsGenerated() {
+			return apierr.Conflict(`secret %s is generated, and is kept for the data of its stack: if that is no longer needed, run "shoal secret rm %[1]s"`, s.Spec.Name)
+		}
+	}
+	return nil
 }

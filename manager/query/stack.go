@@ -33,6 +33,7 @@ func PresentStack(v *state.View, name string, now time.Time) *stackspec.Stack {
 	}
 	slices.Sort(out.Networks)
 	out.Secrets = NamesOf(v.SecretsOfStack(name), func(s *state.Secret) string { return s.Spec.Name })
+	out.GeneratedSecrets = NamesOf(v.GeneratedSecrets(name), func(s *state.Secret) string { return s.Spec.Name })
 	out.Configs = NamesOf(v.ConfigsOfStack(name), func(c *state.Config) string { return c.Spec.Name })
 	switch s := v.Stack(name); {
 	case s != nil:

@@ -3,6 +3,8 @@ package query
 import (
 	"slices"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/stackspec"
 	"shoal/raftstore/state"
 )
@@ -37,11 +39,26 @@ func Drifted(v *state.View, stack string) (drifted []*state.Service) {
 		live.Mode, live.Job, live.TaskTemplate.ForceUpdate = deployed.Mode, deployed.Job, deployed.TaskTemplate.ForceUpdate
 		live.ServiceSpec = stackspec.WithOriginalSources(live.ServiceSpec)
 		deployed.ServiceSpec = stackspec.WithOriginalSources(deployed.ServiceSpec)
+		ignoreRotation(v, &live.ServiceSpec)
+		ignoreRotation(v, &deployed.ServiceSpec)
 		if !state.SameJSON(&live, &deployed) {
 			drifted = append(drifted, s)
 		}
 	}
 	return drifted
+}
+
+// ignoreRotation hides which versions of generated secrets a spec has, because no deploy or rollback undoes their rotation.
+func ignoreRotation(v *state.View, spec *swarm.ServiceSpec) {
+	if spec.TaskTemplate.ContainerSpec == nil {
+		return
+	}
+	SecretValue.MapReferences(spec, func(id, name string) string {
+		if v.Secret(id).IsGenerated() {
+			return name
+		}
+		return id
+	})
 }
 
 // DefaultRollback returns the revision that a rollback without a number restores, or 0.

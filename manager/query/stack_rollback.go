@@ -62,8 +62,12 @@ func contentOf(v *state.View, r *state.StackRevision) []stackspec.Service {
 	return services
 }
 
-// digest identifies a value by its data, or by its ID if that is gone.
+// digest identifies a value by its data, or by its ID if that is gone. The versions of a generated secret
+// are all the same to a rollback.
 func (k ValueKind) digest(v *state.View, id string) string {
+	if secret := v.Secret(id); k == SecretValue && secret.IsGenerated() {
+		return secret.Spec.Name
+	}
 	if value := k.Get(v, id); value != nil && value.Spec.Data != nil {
 		return fmt.Sprintf("%x", sha256.Sum256(value.Spec.Data))
 	}

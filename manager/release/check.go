@@ -50,6 +50,9 @@ func CheckContent(name string, c *appspec.Content) error {
 	if len(c.Hooks) > appspec.MaxHooks {
 		return apierr.Invalid("the chart has %d hooks: the limit is %d", len(c.Hooks), appspec.MaxHooks)
 	}
+	if len(c.Spec.GeneratedSecrets) > 0 {
+		return apierr.Invalid("a chart cannot use x-generate: set the secret's content with randAlphaNum, and keep it with lookup")
+	}
 	all := withHookServices(c)
 	if err := deploy.CheckStack(name, &all); err != nil {
 		return err

@@ -91,7 +91,7 @@ func markTouched(v *state.View, events []state.Event, dirty map[string]bool) {
 			}
 		case *state.JobRun, *state.VolumeOperation, *state.Node, *state.Verdict:
 			unattributed = true
-		case *state.PersistentVolume:
+		case *state.PersistentVolume, *state.KnownBackup:
 			volumes = volumes || e.New == nil
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"shoal/api/appspec"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
+	"shoal/manager/binding"
 	"shoal/raftstore/state"
 )
 
@@ -108,7 +109,7 @@ func (p *Planner) pruneHistory() {
 	p.release.History = kept
 }
 
-// forgetIfUnused deletes an uninstalled release when its last volume is gone. Until then,
+// forgetIfUnused deletes an uninstalled release when its last volume and backup are gone. Until then,
 // a reinstall needs the passwords that the data was created with.
 func (p *Planner) forgetIfUnused() {
 	r := p.release
@@ -119,6 +120,9 @@ func (p *Planner) forgetIfUnused() {
 		for range p.v.VolumesNamed(name) { // also in the trash
 			return
 		}
+	}
+	if binding.HasBackup(p.v, func(name string) bool { return slices.Contains(r.Volumes, name) }) {
+		return
 	}
 	p.deleteContents(r.History)
 	p.deleted = true

@@ -15,6 +15,7 @@ import (
 	"shoal/api/appspec"
 	"shoal/api/jobspec"
 	"shoal/api/stackspec"
+	"shoal/api/volumespec"
 	"shoal/raftstore/state"
 )
 
@@ -231,7 +232,11 @@ func TestUninstall(t *testing.T) {
 
 		withoutHooks.KeepHistory = false
 		c.succeeds("/uninstall", withoutHooks)
+		c.store.Put(&state.KnownBackup{Backup: volumespec.Backup{ID: "backup", Volume: "shop_db"}})
 		c.store.Apply(state.Delete(state.KindPersistentVolume, c.store.View().VolumesOfClaim("shop_db")[0].ID))
+		c.wait(time.Second)
+		c.equal("password of a backup", string(get[appspec.Lookup](c, shop+"/lookup").Secrets["shop_pw"]), "generated")
+		c.store.Apply(state.Delete(state.KindKnownBackup, "backup"))
 		c.wait(time.Second)
 		if v := c.store.View(); v.Release("shop") != nil || v.ReleaseContent("shop", 1) != nil || v.ReleaseContent("shop", 2) != nil {
 			t.Error("the release outlives its volumes")

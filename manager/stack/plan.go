@@ -30,7 +30,7 @@ func plan(v *state.View, name string, now time.Time, restore Restore) outcome {
 	s := v.Stack(name)
 	switch {
 	case s == nil:
-		return outcome{}
+		return outcome{changes: deploy.PlanExpiredSecrets(v, name), phase: stackspec.Removing, news: "generated secrets have expired"}
 	case s.Going():
 		return takeApart(v, s, now)
 	case s.Revision != 0 && deploy.Empty(v, name):

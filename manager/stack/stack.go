@@ -11,6 +11,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -90,6 +91,27 @@ func everything(v *state.View, dirty map[string]bool) {
 	for s := range v.Stacks() {
 		dirty[s.Name] = true
 	}
+	removedStacks(v, dirty)
+}
+
+// removedStacks notes those that have left generated secrets, which may expire.
+func removedStacks(v *state.View, dirty map[string]bool) {
+	for name := range v.StacksWithGeneratedSecrets() {
+		if v.Stack(name) == nil {
+			dirty[name] = true
+		}
+	}
+}
+
+// mayReleaseSecret reports whether an event can end the data or the last use of a generated secret.
+func mayReleaseSecret(e state.Event) bool {
+	switch e.Object().(type) {
+	case *state.PersistentVolume, *state.KnownBackup, *state.VolumeClass, *state.Disk:
+		return e.New == nil
+	case *state.Service, *state.JobRun, *state.Cluster, *state.BackupRepository:
+		return true
+	}
+	return false
 }
 
 // touched notes the stacks whose parts have changed. What is being taken apart
@@ -116,6 +138,9 @@ func touched(v *state.View, events []state.Event, dirty map[string]bool) {
 		}
 	}
 	delete(dirty, "")
+	if slices.ContainsFunc(events, mayReleaseSecret) {
+		removedStacks(v, dirty)
+	}
 	for s := range v.Stacks() {
 		if (s.Going() || s.Phase == stackspec.RollingBack) && len(events) > 0 {
 			dirty[s.Name] = true

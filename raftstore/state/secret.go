@@ -5,10 +5,18 @@ import (
 	"iter"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/stackspec"
 )
 
 // KindSecret is the kind of Secret.
 const KindSecret Kind = "secret"
+
+// LevelGeneratedSecrets is the feature level from which managers generate the values of secrets.
+const LevelGeneratedSecrets = 5
+
+// generatedByStack is the position of an index, after valueByStack.
+const generatedByStack = valueByStack + 1
 
 // Secret is a named value that tasks receive as a file. Spec.Data is secret,
 // and never changes: another value is another version of the name.
@@ -33,10 +41,20 @@ func secretKind() kindSpec[*Secret] {
 		name:    func(s *Secret) string { return s.Spec.Name },
 		indexes: []index[*Secret]{
 			newIndex(func(s *Secret) (string, bool) { return s.Spec.Name, true }, newestSecret),
-			newIndex(func(s *Secret) (string, bool) { return stackOf(&s.Spec.Annotations) }, nil),
+			newIndex(func(s *Secret) (string, bool) {
+				stack, isOwned := stackOf(&s.Spec.Annotations)
+				return stack, isOwned && !s.IsGenerated()
+			}, nil),
+			newIndex(func(s *Secret) (string, bool) {
+				stack, isOwned := stackOf(&s.Spec.Annotations)
+				return stack, isOwned && s.IsGenerated()
+			}, nil),
 		},
 	}
 }
+
+// IsGenerated reports whether the secret, which may be nil, has the lifetime of a generated one.
+func (s *Secret) IsGenerated() bool { return s != nil && s.Spec.Labels[stackspec.GeneratedLabel] != "" }
 
 // VersionNumber numbers the secret among those of its name, from 1.
 func (s *Secret) VersionNumber() uint64 { return max(s.Number, 1) }
@@ -61,7 +79,17 @@ func (v *View) SecretsByPrefix(prefix string) iter.Seq[*Secret] {
 	return tablePrefix(v.tables.secrets, prefix)
 }
 
-// SecretsOfStack yields the secrets that belong to a stack, every version.
+// SecretsOfStack yields the secrets that belong to a stack, every version. Generated ones outlive it, and are left out.
 func (v *View) SecretsOfStack(name string) iter.Seq[*Secret] {
 	return indexEqual(v.tables.secrets.indexes[valueByStack], name)
+}
+
+// GeneratedSecrets yields the generated secrets of a stack, every version. The stack may have been removed.
+func (v *View) GeneratedSecrets(stack string) iter.Seq[*Secret] {
+	return indexEqual(v.tables.secrets.indexes[generatedByStack], stack)
+}
+
+// StacksWithGeneratedSecrets yields the names for which GeneratedSecrets is not empty.
+func (v *View) StacksWithGeneratedSecrets() iter.Seq[string] {
+	return indexDistinct(v.tables.secrets.indexes[generatedByStack])
 }

@@ -52,7 +52,7 @@ func stackExport(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "export", Operands: "STACK", Short: "Generate a compose file from a running stack",
 		Long: "Uses the current services, networks, secrets and configs, including manual changes and stacks created by 'docker stack deploy'.\n" +
-			"Secret contents are omitted: each secret is external, and must exist where you deploy the file.",
+			"Secret contents are omitted: each secret that is not generated is external, and must exist where you deploy the file.",
 		Min: 1, Max: 1, Completes: "stack",
 		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
 			spec, err := runningStack(ctx, api, args[0])

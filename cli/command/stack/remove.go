@@ -29,7 +29,7 @@ func stackRemove(s *command.Shell) *command.Command {
 	f.Add(&command.Span{P: &w.Timeout}, "duration", "wait-timeout", "Stop waiting after this duration (exit code 124); the removal continues").Def("0 = no timeout")
 	return &command.Command{
 		Name: "rm", Aliases: []string{"remove", "down"}, Operands: "[OPTIONS] STACK [STACK...]", Short: "Remove one or more stacks",
-		Long:  "Waits until the stack's tasks have stopped and its networks, secrets and configs are removed.\nVolumes are kept, unless --volumes is given.",
+		Long:  "Waits until the stack's tasks have stopped and its networks, secrets and configs are removed.\nVolumes are kept, unless --volumes is given. Generated secrets are kept while their data can be restored.",
 		Flags: f, Min: 1, Max: -1, Completes: "stack",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			return removeStacks(ctx, s, api, w, args, o)
@@ -150,6 +150,9 @@ func printRemoved(s *command.Shell, verb string, had stackspec.Stack, volumes []
 		for _, object := range kind.of {
 			fmt.Fprintln(s.Out, verb, kind.name, object)
 		}
+	}
+	for _, name := range had.GeneratedSecrets {
+		fmt.Fprintln(s.Out, "Keeping generated secret", name, "for the stack's data")
 	}
 	for _, volume := range volumes {
 		if volume.Kept != "" {

@@ -49,6 +49,7 @@ func TestReferencePage(t *testing.T) {
 	r.section("Services", ServiceKeys())
 	r.section("Containers", Container(&runspec.Features{}))
 	r.section("Volumes", new(Volume).Keys())
+	r.section("Secrets", Secret(new(bool)))
 	r.section("Top level", topLevelKeys())
 	golden(t, pageFile, r.String())
 }
@@ -176,6 +177,11 @@ func composeSchema() *schema {
 	for _, k := range new(Volume).Keys() {
 		*volume.at(k.Name) = *schemaOf(k.Type, k.Help)
 	}
+	secret := &schema{}
+	for _, k := range Secret(new(bool)) {
+		*secret.at(k.Name) = *schemaOf(k.Type, k.Help)
+	}
+	root.at("secrets").Patterns = map[string]*schema{".": secret}
 	for _, k := range topLevelKeys() {
 		*root.at(k.Name) = *schemaOf(k.Type, k.Help)
 	}

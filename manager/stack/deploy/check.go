@@ -36,6 +36,11 @@ func CheckStack(stack string, spec *stackspec.Spec) error {
 		s := &spec.Services[i]
 		f.Add("service", s.Name, once("service", s.Name), own(stack, &s.Labels), checkStackService(s))
 	}
+	for _, name := range spec.GeneratedSecrets {
+		if !slices.ContainsFunc(spec.Secrets, func(s swarm.SecretSpec) bool { return s.Name == name }) {
+			f.Add("secret", name, apierr.Invalid("is in GeneratedSecrets, but not in Secrets: add it there, without Data"))
+		}
+	}
 	if err := spec.Quota.Validate(); err != nil {
 		f.Add("quota", stack, apierr.Invalid("%v", err))
 	}

@@ -26,7 +26,8 @@ func current(v *state.View, stack string) *state.StackRevision {
 	for n := range v.NetworksOfStack(stack) {
 		r.Spec.Networks = append(r.Spec.Networks, networkRequest(n))
 	}
-	for _, name := range query.NamesOf(v.SecretsOfStack(stack), func(s *state.Secret) string { return s.Spec.Name }) {
+	secrets := slices.AppendSeq(slices.Collect(v.SecretsOfStack(stack)), v.GeneratedSecrets(stack))
+	for _, name := range query.NamesOf(slices.Values(secrets), func(s *state.Secret) string { return s.Spec.Name }) {
 		s := v.SecretByName(name)
 		spec := s.Spec
 		spec.Data = nil

@@ -52,6 +52,8 @@ type StackPlan struct {
 	Changes []state.Change
 	faults  apierr.List
 	Out     stackspec.Plan
+	// ReadFrom are the services whose secrets the plan copies. The caller must be allowed to read their files.
+	ReadFrom []*state.Service
 
 	protected    []volumespec.Claim // see state.Stack
 	portWarnings []string           // of an automatic rollback
@@ -429,7 +431,7 @@ func (p *StackPlan) resolve(spec *swarm.ServiceSpec) error {
 	v := p.view()
 	for _, k := range []query.ValueKind{query.SecretValue, query.ConfigValue} {
 		k.MapReferences(spec, func(id, name string) string {
-			if x := k.Get(v, id); x != nil && x.AnswersTo(name) && p.back != nil {
+			if x := k.Get(v, id); x != nil && x.AnswersTo(name) && p.back != nil && !v.Secret(id).IsGenerated() {
 				return id
 			}
 			return k.Named(v, name).ID

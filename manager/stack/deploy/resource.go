@@ -101,7 +101,14 @@ func declaredNetworks(spec *stackspec.Spec) (list []declaration) {
 
 func declaredSecrets(spec *stackspec.Spec) (list []declaration) {
 	for i, s := range spec.Secrets {
-		list = append(list, declaredValue(query.SecretValue, s, &spec.Secrets[i].Labels))
+		secret := &spec.Secrets[i]
+		d := declaredValue(query.SecretValue, s, &secret.Labels)
+		d.apply = func(p *StackPlan) (string, error) { return p.givenSecret(*secret) }
+		if slices.Contains(spec.GeneratedSecrets, s.Name) {
+			d.check = func() error { return checkGenerated(*secret) }
+			d.apply = func(p *StackPlan) (string, error) { return p.generatedSecret(*secret) }
+		}
+		list = append(list, d)
 	}
 	return list
 }

@@ -10,7 +10,8 @@ import (
 
 func TestEveryListOfASpecIsAResourceKind(t *testing.T) {
 	for field := range reflect.TypeFor[stackspec.Spec]().Fields() {
-		if field.Type.Kind() != reflect.Slice || field.Name == "Services" || field.Name == "ExternalVolumes" {
+		hasOnlyNames := field.Name == "ExternalVolumes" || field.Name == "GeneratedSecrets"
+		if field.Type.Kind() != reflect.Slice || field.Name == "Services" || hasOnlyNames {
 			continue
 		}
 		var spec stackspec.Spec

@@ -139,13 +139,15 @@ func PlanStackRemovalWithVolumes(v *state.View, name string, mayRemove func(stat
 			names = append(names, volume.Name)
 		}
 	}
+	expiry := planExpiry(v.Whole(), name, mayRemove)
 	if len(names) == 0 {
-		return PlanStackRemoval(v, name, now)
+		changes, err := PlanStackRemoval(v, name, now)
+		return append(changes, expiry...), err
 	}
 	next := state.Stack{Name: name, Phase: stackspec.Removing, Since: now.UTC()}
 	if old := v.Stack(name); old != nil && old.Phase == stackspec.Removing {
 		next = *old
 	}
 	next.TrashVolumes = slices.Compact(slices.Sorted(slices.Values(slices.Concat(next.TrashVolumes, names))))
-	return []state.Change{state.Put(&next)}, nil
+	return append(expiry, state.Put(&next)), nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/manager/controller"
 	"shoal/manager/query"
@@ -36,7 +37,7 @@ func (c *Controller) RunRepositories(ctx context.Context) error {
 		Touched: func(v *state.View, events []state.Event, dirty map[string]bool) {
 			for _, e := range events {
 				switch e.Object().(type) {
-				case *state.BackupRepository, *state.VolumeOperation, *state.Cluster, *state.NodeStorage, *state.Node:
+				case *state.BackupRepository, *state.VolumeOperation, *state.Cluster, *state.NodeStorage, *state.Node, *state.Secret, *state.VolumeClaim:
 					all(v, dirty)
 					return
 				}
@@ -155,7 +156,27 @@ func (pl *Planner) currentRecord(s query.BackupSubject) state.BackupRecord {
 			record.DueAt = next
 		}
 	}
+	isWaiting := s.Volume == nil && record.Error == "" && record.DueAt.After(pl.now)
+	if isWaiting && generatedSince(pl.v, s.Policy.To, record.Last.TakenAt) {
+		record.DueAt = pl.now.UTC().Round(0)
+	}
 	return record
+}
+
+// generatedSince reports whether a stack that backs up to a repository has a generated secret that is newer than
+// the state there. After a rebuild, its data could not be used without it.
+func generatedSince(v *state.View, repository string, takenAt time.Time) bool {
+	for claim := range v.VolumeClaims() {
+		if query.Deref(claim.Spec.Backup).To != repository {
+			continue
+		}
+		for secret := range v.GeneratedSecrets(claim.Spec.Labels[stackspec.Label]) {
+			if secret.CreatedAt.After(takenAt) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // putRecord also has retention applied if its settings have changed, which may be the way out of a full repository.

@@ -62,6 +62,7 @@ func stackPage(ctx context.Context, r request) (page, error) {
 	facts.addGitSource(source)
 	facts.add("Networks", stack.Networks...)
 	facts.add("Secrets", stack.Secrets...)
+	facts.add("Generated secrets", stack.GeneratedSecrets...)
 	facts.add("Configs", stack.Configs...)
 	charts := workloadCharts(r.period(lastDay), "stacks", stack.Name, "Tasks")
 	pg := stackHeading(r, stack, "stack", stackData{newStackRow(stack), serviceList(r, o.Services), facts, charts})

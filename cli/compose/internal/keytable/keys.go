@@ -200,7 +200,7 @@ func objectRules() []Rule {
 		{"volumes.*", "name driver driver_opts labels", honoured, "created when a task needs it; the task then returns to that node"},
 		{"volumes.*", "external", honoured, outside},
 		{"volumes.*.external", "name", honoured, "legacy form of `name`"},
-		{"secrets.*", "file environment name labels template_driver", honoured, "changed content creates a new secret version"},
+		{"secrets.*", "file environment name labels template_driver", honoured, "changed content creates a new secret version; `x-generate: true` creates a random value instead"},
 		{"secrets.*", "external", honoured, outside},
 		{"secrets.*.external", "name", honoured, "legacy form of `name`"},
 		{"secrets.*", "driver driver_opts", refused, "secret drivers are unavailable: use `file` or `environment`"},

@@ -12,6 +12,7 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/cli/internal/extension"
 	"shoal/internal/bytesize"
 )
 
@@ -135,6 +136,28 @@ func addAddresses(on *tree, network string, addresses []runspec.Address) {
 			on.put("ipv6_address", a.IP.String())
 		}
 	}
+}
+
+// secrets declares those that services use. Only a generated one can be written without its value.
+func (w *writer) secrets(owned []swarm.SecretSpec) (generated tree) {
+	outside := maps.Clone(w.outside.secrets)
+	for _, s := range owned {
+		key, isNamed := w.key(s.Name)
+		if s.Labels[stackspec.GeneratedLabel] == "" || outside[key] != s.Name {
+			continue
+		}
+		delete(outside, key)
+		on := tree{}
+		if isNamed {
+			on.put("name", s.Name)
+		}
+		on.put(extension.GenerateKey, true)
+		labels := w.without(s.Labels, "")
+		delete(labels, stackspec.GeneratedLabel)
+		on.add("labels", labels)
+		generated.put(key, on)
+	}
+	return append(external(outside), generated...)
 }
 
 // secretKey returns the name of a secret in the file, and declares it there.

@@ -60,7 +60,7 @@ func Marshal(stack string, spec stackspec.Spec) ([]byte, error) {
 	}
 	file.add("volumes", volumes)
 	file.add("configs", w.configs(spec.Configs))
-	file.add("secrets", external(w.outside.secrets))
+	file.add("secrets", w.secrets(spec.Secrets))
 	root, err := file.node()
 	if err != nil {
 		return nil, err
