@@ -2,6 +2,7 @@
 x-app: &app
   build: .
   env_file: ${ENV_FILE:-.env}
+  secrets: [db_password]
   depends_on:
     migrate: {condition: service_completed_successfully}
 
@@ -31,7 +32,8 @@ services:
   db:
     image: postgres:17
     environment:
-      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?set it in .env}
+      POSTGRES_PASSWORD_FILE: /run/secrets/db_password
+    secrets: [db_password]
     volumes: ["data:/var/lib/postgresql/data"]
     healthcheck:
       test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres]
@@ -41,3 +43,6 @@ services:
 volumes:
   data:
   uploads:
+
+secrets:
+  db_password: {x-generate: true}

@@ -81,8 +81,7 @@ func (j *journey) createCluster(t *testing.T) {
 
 func (j *journey) deploy(t *testing.T) {
 	j.run(t, "cp -r shoal/examples/shop .")
-	j.save(t, "shop/.env", "DOMAIN="+shopDomain, "POSTGRES_PASSWORD=for-production",
-		"ADMIN_PASSWORD="+j.shop.client.adminPassword, "WEBHOOK_URL="+j.webhook.url)
+	j.save(t, "shop/.env", "DOMAIN="+shopDomain, "ADMIN_PASSWORD="+j.shop.client.adminPassword, "WEBHOOK_URL="+j.webhook.url)
 	output := j.run(t, "cd shop; shoal deploy shop", "Using compose.yaml, .env\n", "https://"+shopDomain)
 	if builds := strings.Count(output, "RUN pip install"); builds != 1 {
 		t.Errorf("the Dockerfile was built %d times", builds)
@@ -174,12 +173,12 @@ func (j *journey) loseFirstHost(t *testing.T) {
 
 func (j *journey) workWithoutFirstHost(t *testing.T) {
 	staging := newCatalog(t, stagingDomain, j.roots)
-	j.save(t, "shop/staging.env", "ENV_FILE=staging.env", "DOMAIN="+stagingDomain, "POSTGRES_PASSWORD=for-staging",
-		"ADMIN_PASSWORD="+staging.client.adminPassword)
+	j.save(t, "shop/staging.env", "ENV_FILE=staging.env", "DOMAIN="+stagingDomain, "ADMIN_PASSWORD="+staging.client.adminPassword)
 	j.run(t, "cd shop; shoal deploy --env-file staging.env staging", "Using compose.yaml, staging.env\n")
 	j.awaitPage(t, stagingDomain, "no products")
 	harness.Must(t, staging.check(t.Context(), j.hosts[1]))
 	j.awaitPage(t, newsDomain, "outage")
+	j.run(t, "shoal secret ls", "shop_db_password", "staging_db_password")
 
 	// The shop has one copy of each volume, which the scheduler may have put on h1.
 	if !strings.Contains(j.run(t, "shoal volume ls | grep shop_"), " h1 ") {

@@ -17,7 +17,7 @@ for host in h1 h2 h3; do ssh root@$host ufw allow ssh; done
 shoal cluster create root@h1 root@h2 root@h3
 cp .docker/shoal-login.json first-is-h1.json
 cp -r shoal/examples/shop .
-printf 'DOMAIN=` + shopDomain + `\nPOSTGRES_PASSWORD=bench\nADMIN_PASSWORD=bench\n' >shop/.env
+printf 'DOMAIN=` + shopDomain + `\nADMIN_PASSWORD=bench\n' >shop/.env
 cd shop; shoal deploy shop`
 
 const forgetLogins = `cp first-is-h1.json .docker/shoal-login.json

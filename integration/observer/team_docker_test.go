@@ -28,7 +28,7 @@ func (j *journey) addColleague(t *testing.T) {
 	j.run(t, j.withCertificate()+"stack ls", "shop")
 }
 
-// moveToGit has the colleague hand the running shop to a source. The first commit lacks the password, which is not in Git.
+// moveToGit has the colleague hand the running shop to a source. The first commit lacks the admin's password, which is not in Git.
 func (j *journey) moveToGit(t *testing.T) {
 	for _, h := range j.hosts { // in place of CI and a registry
 		j.run(t, "tar -c -C shop --exclude '*.env' . | ssh root@"+h.Name+" docker build -q -t 127.0.0.1:1/shop:2 -")
@@ -36,17 +36,20 @@ func (j *journey) moveToGit(t *testing.T) {
 	compose := j.run(t, `sed 's,build: .,image: 127.0.0.1:1/shop:2,; s/:?set it in .env//' shop/compose.yaml`)
 	j.repository.Push(t, "shop", "mkdir shop; echo DOMAIN="+shopDomain+" >shop/.env; echo "+harness.Quoted(compose)+" >shop/compose.yaml")
 	add := j.asHolder("colleague") + "git add --interval 5s --ca-file git.pem -c shop/compose.yaml --grant host:" + shopDomain + " shop " + j.gitURL + "/shop.git"
-	j.run(t, "! "+add, "POSTGRES_PASSWORD is not set", "the source was not added")
+	j.run(t, "! "+add, "ADMIN_PASSWORD", "the source was not added")
 
 	encrypted := j.run(t, `age-keygen -o age.key 2>/dev/null; age --armor -r "$(age-keygen -y age.key)" shop/.env`)
-	j.repository.Push(t, "variables", "cd shop; echo "+harness.Quoted(encrypted)+` >production.env.age; echo ENV_FILE=production.env.age >>.env
-		sed -i '/POSTGRES_PASSWORD/d; s/ environment:/ env_file: ${ENV_FILE}/' compose.yaml; cd ..`)
+	j.repository.Push(t, "variables", "cd shop; echo "+harness.Quoted(encrypted)+` >production.env.age; echo ENV_FILE=production.env.age >>.env; cd ..`)
 	add += " --age-key age.key"
-	if plan := j.run(t, add+" --dry-run", "shop_web", "shop_db"); strings.Contains(plan, "for-production") {
-		t.Error("the plan has the password")
+	const readPassword = "shoal exec shop_web cat /run/secrets/db_password"
+	password := strings.TrimSpace(j.run(t, readPassword))
+	plan := j.run(t, add+" --dry-run", "shop_web")
+	if strings.Contains(plan, password) || strings.Contains(plan, j.shop.client.adminPassword) {
+		t.Error("the plan has a password")
 	}
 	j.run(t, add, "deployed commit")
-	j.run(t, `shoal exec shop_web sh -c 'echo $POSTGRES_PASSWORD'`, "for-production")
+	j.run(t, readPassword, password)
+	j.run(t, `shoal exec shop_web sh -c 'echo $ADMIN_PASSWORD'`, j.shop.client.adminPassword)
 	j.awaitPage(t, shopDomain, "/photos/")
 	harness.Must(t, j.shop.check(t.Context(), j.hosts[0]))
 }
