@@ -77,14 +77,11 @@ func rollbackAfterPrune(t *testing.T, s *harness.Site) {
 	}
 }
 
-// lostImage removes the image of revision 2 from one node after the other.
+// lostImage removes the image of revision 3, the previous one, from one node after the other.
 func lostImage(t *testing.T, p *project) {
-	var revisions []struct {
-		Number uint64
-		Run    struct{ ImageID string }
-	}
+	var revisions []struct{ Run struct{ ImageID string } }
 	harness.Must(t, json.Unmarshal([]byte(p.run(t, "shoal service history -o json "+p.stack+"_web")), &revisions))
-	id := revisions[len(revisions)-2].Run.ImageID
+	id := revisions[1].Run.ImageID
 	builder := p.user.Host
 	harness.EngineDocker(t, builder, "rmi", "-f", id)
 	if history := p.run(t, "shoal stack history "+p.stack); strings.Contains(history, "no image") {
@@ -94,12 +91,13 @@ func lostImage(t *testing.T, p *project) {
 	harness.EngineDocker(t, other, "rmi", "shoal.invalid/built:"+strings.TrimPrefix(id, "sha256:"))
 	for _, kind := range []string{"stack", "service"} {
 		name := map[string]string{"stack": p.stack, "service": p.stack + "_web"}[kind]
-		if marked := p.run(t, fmt.Sprintf("shoal %s history %s 2>/dev/null | grep 'no image' | cut -d ' ' -f 1", kind, name)); marked != "2\n" {
+		if marked := p.run(t, fmt.Sprintf("shoal %s history %s 2>/dev/null | grep 'no image' | cut -d ' ' -f 1", kind, name)); marked != "3\n" {
 			t.Errorf("the %s history marks revisions %q", kind, marked)
 		}
-		p.user.Expect(t, fmt.Sprintf("shoal %s rollback --to 2 %s", kind, name), 1,
+		p.user.Expect(t, fmt.Sprintf("shoal %s rollback --to 3 %s", kind, name), 1,
 			"no node has the image that was built for "+p.stack+"_web", fmt.Sprintf("shoal %s history %s", kind, name))
 	}
+	p.user.Expect(t, "shoal service update --rollback "+p.stack+"_web", 1, "revision 3 of service")
 }
 
 const (
@@ -123,7 +121,8 @@ volumes: {data: {}}
 `
 )
 
-// manyBuilds deploys more images than the disk of h has room for, beside a database that stops at its first failed write.
+// manyBuilds deploys more images than the disk of h has room for, with both builders. They run
+// beside a database that stops at its first failed write.
 func manyBuilds(t *testing.T, s *harness.Site, h *lab.Host) {
 	builds := 7
 	if tiertest.Full() {
@@ -131,14 +130,22 @@ func manyBuilds(t *testing.T, s *harness.Site, h *lab.Host) {
 	}
 	compose := strings.NewReplacer("HOST", h.Name, "ROW", strings.Repeat("x", 1000)).Replace(smallCompose)
 	p := newProject(t, s, h, "small-"+h.Name, 1, compose)
-	harness.Must(t, os.WriteFile(filepath.Join(p.user.Dir, "Dockerfile"), []byte("FROM base-"+p.stack+"\nCOPY noise /\nCOPY line /\n"), 0o600))
+	deploy := func(build int, lastStep string, code int) {
+		dockerfile := "FROM base-" + p.stack + "\nCOPY noise /\n" + lastStep + "\n"
+		harness.Must(t, os.WriteFile(filepath.Join(p.user.Dir, "Dockerfile"), []byte(dockerfile), 0o600))
+		const script = "head -c %d /dev/urandom >noise; echo build-%d >line; DOCKER_BUILDKIT=%d shoal stack deploy -q %s"
+		p.user.Expect(t, fmt.Sprintf(script, buildBytes, build, build%2, p.stack), code)
+	}
 	written := 0
 	for build := 1; build <= builds; build++ {
-		before := spaceOf(t, p)
-		p.run(t, fmt.Sprintf("head -c %d /dev/urandom >noise; echo build-%d >line; shoal stack deploy -q %s", buildBytes, build, p.stack))
+		before := freeBytes(t, h)
+		if build > 2 && build%5 < 2 { // with each builder
+			deploy(build, `RUN ["/bin/web", "exit", "1"]`, 1)
+		}
+		deploy(build, "COPY line /", 0)
 		if build == 2 { // leave room for two more
 			disk := spaceOf(t, p).Disks[0]
-			spare := (before.Disks[0].Free - disk.Free) * 5 / 2
+			spare := (before - disk.Free) * 5 / 2
 			harness.OnHost(t, h, "fallocate -l %d %s/docker/ballast", disk.Free-disk.Total*15/100-spare, h.Dir)
 		}
 		harness.WaitFor(t, "another write", func() (string, bool) {
@@ -158,12 +165,24 @@ func manyBuilds(t *testing.T, s *harness.Site, h *lab.Host) {
 	if space.ImagesInUse < buildBytes || space.ImagesKept < buildBytes || space.Volumes < int64(written) {
 		t.Errorf("with %d bytes in the database: %+v", written, space)
 	}
-	p.user.Expect(t, "shoal stack rollback --to 1 "+p.stack, 1, "cannot be restored")
+	p.user.Expect(t, fmt.Sprintf("shoal stack rollback --to %d %s", max(1, builds-20), p.stack), 1, "cannot be restored")
 	p.run(t, "shoal stack rollback "+p.stack)
 	p.run(t, "shoal exec "+p.stack+"_web /bin/web cat /line", fmt.Sprintf("build-%d", builds-1))
-	for _, own := range []string{"base-" + p.stack, "base-pruned-" + h.Name} {
-		harness.EngineDocker(t, h, "image", "inspect", own)
+	left := harness.EngineDocker(t, h, "images", "--format", "{{.Repository}}")
+	harness.Contains(t, left, "base-"+p.stack) // the user's
+	other := harness.Others(s.Hosts(), h)[0]
+	for _, unused := range []string{"/app", "pruned-" + other.Name + "-web", "shoal.invalid/built"} { // pulled and copied earlier
+		if strings.Contains(left, unused) {
+			t.Errorf("the unused image %s is left:\n%s", unused, left)
+		}
 	}
+}
+
+func freeBytes(t *testing.T, h *lab.Host) int64 {
+	t.Helper()
+	free, err := strconv.ParseInt(strings.TrimSpace(harness.OnHost(t, h, "df -B 1 --output=avail %s/docker | tail -n 1", h.Dir)), 10, 64)
+	harness.Must(t, err)
+	return free
 }
 
 func spaceOf(t *testing.T, p *project) usage.Space {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/internal/backoff"
 	"shoal/worker/engine"
 )
 
@@ -13,16 +14,15 @@ const (
 	// space below the threshold to free the rest during the build.
 	maxGrowth = 512 << 20
 	// adoptionTime is how long no image is removed after a build, unless its result is adopted sooner.
-	adoptionTime = 10 * time.Second
+	adoptionTime = 5 * time.Second
+	adoptionPoll = 50 * time.Millisecond
 )
 
 // Build frees space if it is low, calls build, and records what that has left as shoal's, also if it fails.
-// It returns the error of build. The caller passes the built image to Adopt. If space is low
-// afterwards, Run frees it within a second.
+// It returns the error of build. The built image must be passed to Adopt, by build or right after it.
+// If space is low afterwards, Run frees it within a second.
 func (c *Collector) Build(ctx context.Context, build func() error) error {
-	if margin := c.buildMargin(); c.cfg.Spare() < margin {
-		c.free(ctx, margin)
-	}
+	c.makeRoom(ctx)
 	c.building.Add(1)
 	defer c.building.Add(-1)
 	c.hasGrown.Store(true)
@@ -42,6 +42,19 @@ func (c *Collector) Build(ctx context.Context, build func() error) error {
 	return err
 }
 
+func (c *Collector) makeRoom(ctx context.Context) {
+	margin := c.buildMargin()
+	if c.cfg.Spare() >= margin {
+		return
+	}
+	for c.awaitsAdoption() {
+		if backoff.Pause(ctx, adoptionPoll) != nil {
+			return
+		}
+	}
+	c.free(ctx, margin)
+}
+
 // buildMargin returns the space that a build like the recent ones needs: a layer exists twice while it is committed.
 func (c *Collector) buildMargin() int64 {
 	c.mu.Lock()
@@ -54,7 +67,8 @@ func (c *Collector) noteBuild(ran span, growth int64, succeeded bool) {
 	defer c.mu.Unlock()
 	fading := c.builds.growth / 8 * 7
 	c.builds.growth = min(max(growth, fading), maxGrowth)
-	if succeeded {
+	isAdopted := !c.builds.adoptedAt.Before(ran.Start)
+	if succeeded && !isAdopted {
 		c.builds.adoptBy = ran.End.Add(adoptionTime)
 	}
 	c.builds.spans = append(c.builds.spans, ran)
@@ -68,8 +82,8 @@ func (c *Collector) awaitsAdoption() bool {
 	return time.Now().Before(c.builds.adoptBy)
 }
 
-// recordLeftovers records the steps that the classic builder has created, and the images that it has pulled for
-// them. Any other new image may be one that a user has pulled or built meanwhile.
+// recordLeftovers records the steps that the classic builder has created, and the images that were pulled as
+// bases. Any other new image may be one that a user has pulled or built meanwhile.
 func (c *Collector) recordLeftovers(ctx context.Context, before []engine.ListedImage, start time.Time) {
 	after, err := c.list(ctx)
 	if err != nil {
@@ -77,29 +91,54 @@ func (c *Collector) recordLeftovers(ctx context.Context, before []engine.ListedI
 		return
 	}
 	added := slices.DeleteFunc(after, func(img engine.ListedImage) bool { return contains(before, img.ID) })
-	children := countChildren(added)
-	var bases []string
-	c.mu.Lock()
+	steps := map[string]record{}
 	for _, img := range added {
-		_, isRecorded := c.records[img.ID]
 		isBuilt := !img.Created.Before(start.Truncate(time.Second))
-		isPulled := len(img.Digests) > 0 && img.ParentID == ""
-		switch {
-		case isRecorded:
-		case isUnnamed(img) && isBuilt:
-			c.records[img.ID] = record{At: time.Now()}
-		case isPulled && children[img.ID] > 0:
-			c.records[img.ID] = record{At: time.Now(), Names: slices.Concat(img.Tags, img.Digests)}
-			bases = append(bases, img.ID)
+		if isUnnamed(img) && isBuilt {
+			steps[img.ID] = record{At: time.Now()}
 		}
 	}
-	if len(added) > 0 {
+	c.recordNew(steps)
+	for _, img := range added {
+		isPulled := len(img.Digests) > 0 && img.ParentID == "" && c.record(img.ID).At.IsZero()
+		if isPulled && c.isBase(ctx, img, added) {
+			c.recordNew(map[string]record{img.ID: {At: time.Now(), Names: slices.Concat(img.Tags, img.Digests)}})
+			c.keep(ctx, img.ID)
+		}
+	}
+}
+
+// recordNew adds records, but replaces none.
+func (c *Collector) recordNew(records map[string]record) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	count := len(c.records)
+	for id, r := range records {
+		if _, isRecorded := c.records[id]; !isRecorded {
+			c.records[id] = r
+		}
+	}
+	if len(c.records) > count {
 		c.saveLocked()
 	}
-	c.mu.Unlock()
-	for _, id := range bases {
-		c.keep(ctx, id)
+}
+
+// isBase reports whether one of the added images is built on base. Those of BuildKit have no parent, but its layers.
+func (c *Collector) isBase(ctx context.Context, base engine.ListedImage, added []engine.ListedImage) bool {
+	if countChildren(added)[base.ID] > 0 {
+		return true
 	}
+	lower, err := c.cfg.Engine.Image(ctx, base.ID)
+	if err != nil || len(lower.Layers) == 0 {
+		return false
+	}
+	return slices.ContainsFunc(added, func(img engine.ListedImage) bool {
+		if !c.record(img.ID).Original {
+			return false
+		}
+		built, err := c.cfg.Engine.Image(ctx, img.ID)
+		return err == nil && slices.Equal(lower.Layers, built.Layers[:min(len(built.Layers), len(lower.Layers))])
+	})
 }
 
 // recordStepsLocked records the unnamed images that the classic builder has left for the earlier steps of an

@@ -21,9 +21,10 @@ const maxSpans = 2000
 type buildLog struct {
 	// spans say which of BuildKit's records are shoal's. Records have no labels, and listing
 	// them before and after each build would take too long.
-	spans   []span
-	growth  int64     // the bytes that recent builds have taken
-	adoptBy time.Time // see adoptionTime
+	spans  []span
+	growth int64 // the bytes that recent builds have taken
+	// adoptBy is set while the result of a build awaits Adopt, which was last called at adoptedAt.
+	adoptBy, adoptedAt time.Time
 }
 
 // span is the time during which a build ran.

@@ -25,12 +25,19 @@ import (
 type disk struct {
 	store
 	details map[string]engine.ListedImage
+	layers  map[string][]string
 	cache   []engine.CacheRecord
 	size    int
 	removed []string
 	// old are the images that the leader gives up after the unused ones, and it keeps the required.
 	old, required []string
 	asked         int
+}
+
+func (d *disk) Image(ctx context.Context, ref string) (engine.Image, error) {
+	img, err := d.store.Image(ctx, ref)
+	img.Layers = d.layers[img.ID]
+	return img, err
 }
 
 func (d *disk) Images(context.Context) (list []engine.ListedImage, _ error) {
@@ -162,6 +169,12 @@ func TestOrderOfRemoval(t *testing.T) {
 		"result not adopted yet": {
 			lacking: 100, prepare: func(c *Collector, _ *disk) { _ = c.Build(t.Context(), func() error { return nil }) }, want: "cache1 cache2",
 		},
+		"result adopted by the build": {
+			lacking: 100, want: all,
+			prepare: func(c *Collector, _ *disk) {
+				_ = c.Build(t.Context(), func() error { return c.Adopt(t.Context(), "v4", "web", nil) })
+			},
+		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c, d := builtHistory(t)
@@ -190,9 +203,29 @@ func TestBuildMakesRoomForItself(t *testing.T) {
 				d.add("", "", id+"-step", id)
 				return nil
 			})
-			if err := errors.Join(err, c.Adopt(t.Context(), id, "web", nil)); err != nil {
+			if i%5 > 0 { // the client of the others has left
+				err = errors.Join(err, c.Adopt(t.Context(), id, "web", nil))
+			}
+			if err != nil {
 				t.Fatal(err)
 			}
+		}
+	})
+}
+
+func TestBaseOfBuildKitIsRecorded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, d := newDisk(t)
+		d.layers = map[string][]string{"base": {"a"}, "users-pull": {"a", "c"}, "built": {"a", "b"}}
+		err := c.Build(t.Context(), func() error {
+			d.pull("base")
+			d.pull("users-pull")
+			d.add("", "web:latest", "built")
+			return c.Adopt(t.Context(), "built", "web", nil)
+		})
+		d.size = 0
+		if err := errors.Join(err, c.collect(t.Context(), 0)); err != nil || !slices.Equal(d.removed, []string{"base"}) {
+			t.Errorf("removed %v; error: %v", d.removed, err)
 		}
 	})
 }

@@ -48,6 +48,7 @@ func (c *Collector) recordOriginal(id, name string, upload *Upload, all []engine
 	c.records[id] = r
 	c.recordStepsLocked(id, all)
 	c.builds.adoptBy = time.Time{}
+	c.builds.adoptedAt = r.At
 	c.saveLocked()
 }
 
