@@ -56,6 +56,8 @@ type Settings struct {
 	Strategy *rollout.Strategy `json:",omitempty" level:"3"`
 	// Traffic keeps connections and requests near the node that receives them. A stack deploy that omits it clears it.
 	Traffic *TrafficPolicy `json:",omitempty" level:"4"`
+	// ImageUpdate follows the tag of the image. A stack deploy that omits it clears it.
+	ImageUpdate *ImageUpdate `json:",omitempty" level:"5"`
 }
 
 // Dependency is a service that must have come so far before another one starts.

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"net/http"
+	"net/url"
 
 	"github.com/docker/docker/api/types/registry"
 
@@ -22,6 +23,11 @@ func (c *Client) PutRegistryLogin(ctx context.Context, request imagespec.LoginRe
 // RemoveRegistryLogin removes the login for a registry.
 func (c *Client) RemoveRegistryLogin(ctx context.Context, host string) error {
 	return c.call(ctx, http.MethodDelete, objectPath("registries", host), nil, nil, nil)
+}
+
+// ListImageTags asks the registries whether the tags of all services, or of those in some stacks, have moved.
+func (c *Client) ListImageTags(ctx context.Context, stacks ...string) ([]imagespec.Tag, error) {
+	return get[[]imagespec.Tag](ctx, c, imagespec.TagsPath+"?"+url.Values{"stack": stacks}.Encode())
 }
 
 type stackKey struct{}

@@ -34,6 +34,7 @@ func teamRequests(ctx context.Context, c *client.Client) map[string]error {
 		"GET /shoal/v1/git-sources/shop":          errOf(c.InspectGitSource(ctx, "shop")),
 		"DELETE /shoal/v1/git-sources/shop":       c.RemoveGitSource(ctx, "shop"),
 		"POST /shoal/v1/git-sources/shop/rebuild": c.RebuildGitSource(ctx, "shop"),
+		"GET /shoal/v1/image-tags?stack=shop":     errOf(c.ListImageTags(ctx, "shop")),
 		"GET /shoal/v1/registries":                errOf(c.ListRegistryLogins(ctx)),
 		"POST /shoal/v1/registries/ghcr.io":       errOf(c.PutRegistryLogin(ctx, imagespec.LoginRequest{LoginSpec: imagespec.LoginSpec{Registry: "ghcr.io"}})),
 		"DELETE /shoal/v1/registries/ghcr.io":     c.RemoveRegistryLogin(ctx, "ghcr.io"),

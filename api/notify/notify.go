@@ -47,6 +47,9 @@ const (
 	AccessUnconfirmed Kind = "access.unconfirmed"
 	QuotaExceeded     Kind = "quota.exceeded"
 	RegistryFailing   Kind = "registry.failing"
+	ImageFailing      Kind = "image.failing"
+	ImageAvailable    Kind = "image.available"
+	ImageUpdated      Kind = "image.updated"
 )
 
 // Severity says how urgent a problem is.

@@ -96,6 +96,9 @@ func operations() map[string]operation {
 			id: "ImageBuildOnNode", in: binary, out: imagespec.BuildEvent{},
 			summary: "Build an image on a node: send a line with imagespec.BuildRequest and a tar archive, and get an event on each line",
 		},
+		"GET /image-tags": {id: "ImageTagList", summary: "Compare the images of services with their registries", out: []imagespec.Tag{}, params: params{
+			query("stack", openapi3.NewArraySchema().WithItems(str), "Stack names. Defaults to all services."),
+		}},
 		"POST /images/offer": {
 			id: "ImageOffer", summary: "Ask what this manager lacks of an image", in: stackspec.ImageOffer{}, out: stackspec.ImageOfferResponse{},
 		},

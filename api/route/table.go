@@ -183,6 +183,7 @@ func engineRoutes() []Route {
 		{"POST /shoal/v1/images/build", Node, Create, Images, deployers()}, // the handler checks the grant build
 		{"POST /shoal/v1/images/offer", Node, Create, Images, deployers()},
 		{"POST /shoal/v1/images/adopt", Node, Update, Images, deployers()}, // the handler checks the grant engine
+		{"GET /shoal/v1/image-tags", Leader, List, Services, readers()},
 		{"GET /distribution/", Node, Get, Images, deployers()},
 		{"/", Node, Proxy, DockerEngine, engineUsers()}, // the rest of the Engine API
 	}

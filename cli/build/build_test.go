@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -196,7 +195,7 @@ func TestFailedBuildSaysItsLastLines(t *testing.T) {
 		t.Fatal("no error")
 	}
 	lines := strings.Split(err.Error(), "\n")
-	if len(lines) != 2+lastLines || lines[0] != "build of service web: make returned a non-zero code: 2" || lines[len(lines)-1] != "  line 29" {
+	if len(lines) != 2+20 || lines[0] != "build of service web: make returned a non-zero code: 2" || lines[len(lines)-1] != "  line 29" {
 		t.Errorf("error: %v", err)
 	}
 }

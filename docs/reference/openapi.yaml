@@ -641,6 +641,19 @@ components:
         remedy:
           type: string
       type: object
+    api.ImageUpdate:
+      properties:
+        MinAge:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Mode:
+          type: string
+        Schedule:
+          type: string
+        TimeZone:
+          type: string
+      type: object
     api.JoinToken:
       properties:
         Token:
@@ -976,6 +989,8 @@ components:
             $ref: '#/components/schemas/api.Endpoint'
           nullable: true
           type: array
+        ImageUpdate:
+          $ref: '#/components/schemas/api.ImageUpdate'
         Job:
           $ref: '#/components/schemas/jobspec.Policy'
         Labels:
@@ -2043,6 +2058,8 @@ components:
       properties:
         Commit:
           $ref: '#/components/schemas/gitspec.Commit'
+        Digest:
+          type: string
         Error:
           type: string
         Since:
@@ -2139,6 +2156,9 @@ components:
           type: array
         Prune:
           type: boolean
+        PullRequested:
+          format: int64
+          type: integer
         RegistrySecret:
           type: string
         Secret:
@@ -2243,6 +2263,110 @@ components:
           nullable: true
           type: array
         message:
+          type: string
+      type: object
+    imagespec.BuildEvent:
+      properties:
+        Failure:
+          $ref: '#/components/schemas/imagespec.BuildFailure'
+        Result:
+          $ref: '#/components/schemas/imagespec.BuildResult'
+        Step:
+          type: string
+        Warning:
+          type: string
+      type: object
+    imagespec.BuildFailure:
+      properties:
+        Message:
+          type: string
+        Output:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    imagespec.BuildResult:
+      properties:
+        Bases:
+          items:
+            type: string
+          nullable: true
+          type: array
+        ID:
+          type: string
+        Images:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Platform:
+          $ref: '#/components/schemas/swarm.Platform'
+      type: object
+    imagespec.Login:
+      properties:
+        Failure:
+          $ref: '#/components/schemas/imagespec.LoginFailure'
+        Program:
+          type: string
+        Registry:
+          type: string
+        Stacks:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Username:
+          type: string
+      type: object
+    imagespec.LoginFailure:
+      properties:
+        Error:
+          type: string
+        Refused:
+          type: boolean
+        Since:
+          format: date-time
+          type: string
+      type: object
+    imagespec.LoginRequest:
+      properties:
+        Password:
+          type: string
+        Program:
+          type: string
+        Registry:
+          type: string
+        Stacks:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Username:
+          type: string
+      type: object
+    imagespec.Tag:
+      properties:
+        Digest:
+          type: string
+        Error:
+          type: string
+        Image:
+          type: string
+        IsBase:
+          type: boolean
+        Mode:
+          type: string
+        Newest:
+          type: string
+        SeenAt:
+          format: date-time
+          type: string
+        Service:
+          type: string
+        Stack:
+          type: string
+        WaitsFor:
           type: string
       type: object
     ingress.AuthService:
@@ -7377,6 +7501,31 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/git-sources/{name}/rebuild:
+    post:
+      operationId: GitSourceRebuild
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Have the newest commit built from the newest base images, and deployed
+      tags:
+        - gitsources
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
   /shoal/v1/git-sources/{name}/report:
     post:
       operationId: GitSourceReport
@@ -7532,6 +7681,40 @@ paths:
         - deployer
         - viewer
       x-verb: list
+  /shoal/v1/image-tags:
+    get:
+      operationId: ImageTagList
+      parameters:
+        - description: Stack names. Defaults to all services.
+          in: query
+          name: stack
+          schema:
+            items:
+              type: string
+            type: array
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/imagespec.Tag'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Compare the images of services with their registries
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: list
   /shoal/v1/images/adopt:
     post:
       operationId: ImageAdopt
@@ -7560,6 +7743,36 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/images/build:
+    post:
+      operationId: ImageBuildOnNode
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              format: binary
+              type: string
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/imagespec.BuildEvent'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: 'Build an image on a node: send a line with imagespec.BuildRequest
+        and a tar archive, and get an event on each line'
+      tags:
+        - images
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: create
   /shoal/v1/images/offer:
     post:
       operationId: ImageOffer
@@ -8778,6 +8991,82 @@ paths:
       summary: Make this node the only manager and return its ID
       tags:
         - cluster
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/registries:
+    get:
+      operationId: RegistryLoginList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/imagespec.Login'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the cluster's registry logins
+      tags:
+        - credentials
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+  /shoal/v1/registries/{name}:
+    delete:
+      operationId: RegistryLoginDelete
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Remove the login for a registry
+      tags:
+        - credentials
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: delete
+    post:
+      operationId: RegistryLoginPut
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/imagespec.LoginRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/imagespec.Login'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Check and store the login for a registry
+      tags:
+        - credentials
       x-roles:
         - local
         - client

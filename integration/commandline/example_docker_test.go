@@ -29,6 +29,7 @@ func TestExamples(t *testing.T) {
 	old := "version: \"3.8\"\nservices:\n  web: {image: \"web:1\", ports: [\"8082:8080\"]}\n"
 	harness.Must(t, os.WriteFile(filepath.Join(dir, "old.yaml"), []byte(old), 0o600))
 	harness.Must(t, os.CopyFS(filepath.Join(dir, "hello"), os.DirFS(harness.HelloChart(t))))
+	harness.Must(t, os.WriteFile(filepath.Join(dir, "token.txt"), []byte(harness.RegPassword+"\n"), 0o600))
 	servers := exampleServers(t, s)
 	token := ""
 	for _, e := range cli.Examples() {
@@ -71,7 +72,7 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// exampleServers starts a Git server and an issuer, and returns what points the examples at them.
+// exampleServers starts a Git server, a registry and an issuer, and returns what points the examples at them.
 func exampleServers(t *testing.T, s *harness.Site) *strings.Replacer {
 	repo := harness.NewRepository(t)
 	repo.Push(t, "add the site", `echo 'services: {web: {image: "web:1"}}' >compose.yaml`)
@@ -81,5 +82,6 @@ func exampleServers(t *testing.T, s *harness.Site) *strings.Replacer {
 		url, issuerCA = s.ServeTLS(t, h)
 		return url
 	})
-	return strings.NewReplacer("https://git.example.com", "--ca-file "+gitCA+" "+gitURL, "https://id.example.com", issuer.URL+" --ca-file "+issuerCA)
+	return strings.NewReplacer("https://git.example.com", "--ca-file "+gitCA+" "+gitURL, "https://id.example.com", issuer.URL+" --ca-file "+issuerCA,
+		"registry.example.com", harness.NewRegistrySite(t, s).Registry.Addr, "--username deploy", "--username "+harness.RegUser)
 }

@@ -61,6 +61,7 @@ func TestBuilders(t *testing.T) {
 		{"BrokenDockerfile", s.breakAndRepair},
 		{"DeployerWithoutDocker", s.deployWithoutDocker},
 		{"NewBaseImage", s.patchBase},
+		{"OneMessage", s.countMessages},
 		{"BuilderLost", s.loseBuilder},
 	} {
 		if !t.Run(step.name, step.run) {
@@ -153,28 +154,28 @@ func (s *builderSite) buildOnlyChanges(t *testing.T) {
 	}
 }
 
-func (s *builderSite) awaitMessages(t *testing.T, want ...notify.Status) (causes string) {
-	t.Helper()
-	harness.WaitFor(t, fmt.Sprint("the messages ", want), func() (string, bool) {
-		var got []notify.Status
-		var seen []string
-		for _, m := range s.webhook.Messages() {
-			for _, p := range m.Data.Problems {
-				if p.Kind == notify.DeployFailed && !slices.Contains(seen, m.ID) {
-					got = append(got, p.Status)
-					causes += p.Cause
-				}
+// messagesOf returns the statuses and the causes that a webhook has got for a kind of problem.
+func messagesOf(webhook *harness.Webhook, kind notify.Kind) (statuses []notify.Status, causes string) {
+	var seen []string
+	for _, m := range webhook.Messages() {
+		for _, p := range m.Data.Problems {
+			if p.Kind == kind && !slices.Contains(seen, m.ID) {
+				statuses = append(statuses, p.Status)
+				causes += p.Cause
 			}
-			seen = append(seen, m.ID)
 		}
-		return fmt.Sprint(got, causes), slices.Equal(got, want)
-	})
-	return causes
+		seen = append(seen, m.ID)
+	}
+	return statuses, causes
 }
 
 func (s *builderSite) breakAndRepair(t *testing.T) {
 	s.repo.Push(t, "broken", `echo 'RUN --mount=type=secret,id=token cat /run/secrets/token; seq 1000 1100; cat /run/secrets/token; exit 3' >>api/Dockerfile`)
-	cause := s.awaitMessages(t, notify.Firing)
+	var cause string
+	harness.WaitFor(t, "a message", func() (_ string, ok bool) {
+		_, cause = messagesOf(s.webhook, notify.DeployFailed)
+		return cause, cause != ""
+	})
 	harness.Contains(t, cause, "build of service api", "1100", "[redacted]")
 	if strings.Contains(cause, "token-of-shop") {
 		t.Errorf("the message has the secret: %s", cause)
@@ -183,7 +184,6 @@ func (s *builderSite) breakAndRepair(t *testing.T) {
 	harness.AwaitOutput(t, s.Host(1), "service logs shoal-git-shop", unrelated+" changes nothing about the build")
 	s.sync(t, `sed -i '$d' api/Dockerfile; echo 3 >api/index.html`)
 	s.has(t, "shop_api", "/www/index.html", "3")
-	s.awaitMessages(t, notify.Firing, notify.Resolved)
 }
 
 // deployWithoutDocker builds the same Dockerfile for another stack, which must not get the step with the shop's secret from the cache.
@@ -202,11 +202,29 @@ func (s *builderSite) deployWithoutDocker(t *testing.T) {
 
 // patchBase also checks that a later commit keeps the patch, although BuildKit has not stored it under its tag.
 func (s *builderSite) patchBase(t *testing.T) {
+	s.admin.Expect(t, "shoal image ls shop", 0, "FROM "+s.Repo+":base", "current")
 	s.pushBase(t, "patched")
+	harness.AwaitOutput(t, s.Host(1), "image ls shop", "new image")
 	s.admin.Expect(t, "shoal git sync --pull shop", 0)
 	s.sync(t, "echo 5 | tee web/index.html >api/index.html")
 	s.has(t, "shop_web", "/base", "patched")
 	s.has(t, "shop_api", "/base", "patched")
+
+	s.sync(t, `sed -i 's/^  init: true/&\n  x-image-update: auto\n  healthcheck: {test: [CMD, "true"], interval: 1s}/' compose.yaml`)
+	s.pushBase(t, "automatic")
+	harness.WaitFor(t, "the rebuild", func() (string, bool) {
+		out := s.admin.Expect(t, "shoal image ls shop; shoal git ls", 0)
+		return out, strings.Count(out, "current") == 2 && strings.Contains(out, "deployed")
+	})
+	s.has(t, "shop_api", "/base", "automatic")
+}
+
+// countMessages comes later than the repair, because the message of a resolution waits for half a minute.
+func (s *builderSite) countMessages(t *testing.T) {
+	harness.WaitFor(t, "one failure and its end", func() (string, bool) {
+		got, _ := messagesOf(s.webhook, notify.DeployFailed)
+		return fmt.Sprint(got), slices.Equal(got, []notify.Status{notify.Firing, notify.Resolved})
+	})
 }
 
 // loseBuilder powers the builder off during a build. Its successor has no earlier image.
@@ -215,7 +233,10 @@ func (s *builderSite) loseBuilder(t *testing.T) {
 	revisions := func() int { return len(strings.Fields(s.admin.Expect(t, "shoal stack history -q shop", 0))) }
 	before := revisions()
 	commit := s.repo.Push(t, "slow", `echo 6 >web/index.html; echo 'RUN sleep 3' >>web/Dockerfile`)
-	harness.AwaitOutput(t, s.Host(1), "service logs shoal-git-shop", "RUN sleep 3")
+	harness.WaitFor(t, "the slow step", func() (string, bool) {
+		log := s.log(t)
+		return log, strings.Contains(log, "RUN sleep 3")
+	})
 	harness.Must(t, first.PowerOff())
 	harness.AwaitOutput(t, s.Host(1), "git ls --format {{.Commit}}:{{.Status}}", commit+":deployed")
 	s.has(t, "shop_web", "/www/index.html", "6")

@@ -42,6 +42,7 @@ var journeySteps = []struct {
 	{name: "FirstHostReturns", take: (*journey).bootFirstHost},
 	{name: "AddColleague", take: (*journey).addColleague},
 	{name: "MoveToGit", take: (*journey).moveToGit},
+	{name: "PushLine", take: (*journey).pushLine},
 	{name: "RemoveColleague", take: (*journey).removeColleague},
 	{name: "ChangeSource", take: (*journey).changeSource},
 }
@@ -138,7 +139,7 @@ func (j *journey) restoreUpload(t *testing.T) {
 	harness.Must(t, j.shop.check(t.Context(), j.hosts[0]))
 }
 
-// newsCompose needs no build, which a Git source cannot do.
+// newsCompose needs no build.
 const newsCompose = `services:
   web:
     image: python:3.13-slim

@@ -30,12 +30,11 @@ func (j *journey) addColleague(t *testing.T) {
 
 // moveToGit has the colleague hand the running shop to a source. The first commit lacks the admin's password, which is not in Git.
 func (j *journey) moveToGit(t *testing.T) {
-	for _, h := range j.hosts { // in place of CI and a registry
-		j.run(t, "tar -c -C shop --exclude '*.env' . | ssh root@"+h.Name+" docker build -q -t 127.0.0.1:1/shop:2 -")
-	}
-	compose := j.run(t, `sed 's,build: .,image: 127.0.0.1:1/shop:2,; s/:?set it in .env//' shop/compose.yaml`)
-	j.repository.Push(t, "shop", "mkdir shop; echo DOMAIN="+shopDomain+" >shop/.env; echo "+harness.Quoted(compose)+" >shop/compose.yaml")
+	files, _ := j.try(t, "tar -cz --exclude '*.env' --exclude .gitignore shop | base64 -w0")
+	j.repository.Push(t, "shop", "echo "+harness.Quoted(files)+" | base64 -d | tar -xz --no-same-owner; echo DOMAIN="+shopDomain+" >shop/.env")
 	add := j.asHolder("colleague") + "git add --interval 5s --ca-file git.pem -c shop/compose.yaml --grant host:" + shopDomain + " shop " + j.gitURL + "/shop.git"
+	j.run(t, "! "+add, "compose.yaml:", "--grant build")
+	add += " --grant build"
 	j.run(t, "! "+add, "ADMIN_PASSWORD", "the source was not added")
 
 	encrypted := j.run(t, `age-keygen -o age.key 2>/dev/null; age --armor -r "$(age-keygen -y age.key)" shop/.env`)
@@ -52,6 +51,14 @@ func (j *journey) moveToGit(t *testing.T) {
 	j.run(t, `shoal exec shop_web sh -c 'echo $ADMIN_PASSWORD'`, j.shop.client.adminPassword)
 	j.awaitPage(t, shopDomain, "/photos/")
 	harness.Must(t, j.shop.check(t.Context(), j.hosts[0]))
+}
+
+// pushLine changes one line, which goes live without CI or a registry. The laptop only watches.
+func (j *journey) pushLine(t *testing.T) {
+	j.version++
+	clients := j.shop.startTraffic(t, j.hosts)
+	commit := j.repository.Push(t, "one line", fmt.Sprintf(`sed -i 's/^VERSION = .*/VERSION = "%d"/' shop/web.py`, j.version))
+	j.judge(t, "until shoal git ls --format {{.Commit}}:{{.Status}} | grep "+commit+":deployed; do sleep 1; done", clients)
 }
 
 func (j *journey) removeColleague(t *testing.T) {

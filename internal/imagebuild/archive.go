@@ -144,6 +144,7 @@ func (a *Archive) describe(header *tar.Header) (buildkit.File, error) {
 	}
 	if header.Typeflag == tar.TypeSymlink { // for BuildKit, a regular file with a link is a hard link
 		f.Link = header.Linkname
+		f.Size = int64(len(f.Link))
 	}
 	return f, err
 }

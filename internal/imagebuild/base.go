@@ -34,6 +34,13 @@ type base struct {
 type baseReader struct {
 	found    []base
 	awaitsID bool
+	pulled   []string // the digests that registries have reported
+}
+
+func (r *baseReader) readStatus(m jsonmessage.JSONMessage) {
+	if found, isDigest := strings.CutPrefix(m.Status, "Digest: "); isDigest {
+		r.pulled = append(r.pulled, found)
+	}
 }
 
 func (r *baseReader) read(buildKitSteps, classicLines []string) {
@@ -88,7 +95,7 @@ func (j *job) pull(ctx context.Context, name string) error {
 		return err
 	}
 	defer body.Close()
-	return Read(body, func(jsonmessage.JSONMessage) {})
+	return Read(body, j.bases.readStatus)
 }
 
 // pinnedBases returns the bases whose tags can move: those from a registry that the Dockerfile does not pin.
@@ -117,9 +124,15 @@ func (j *job) resolve(ctx context.Context, b base) (tagged string, _ digest.Dige
 	if strings.Contains(name, "$") {
 		tagged = expand(name, local.RepoTags)
 	}
+	var digests []string
 	for _, ref := range local.RepoDigests {
-		repository, found, _ := strings.Cut(ref, "@")
-		if strings.HasPrefix(tagged, repository+":") {
+		if repository, found, _ := strings.Cut(ref, "@"); strings.HasPrefix(tagged, repository+":") {
+			digests = append(digests, found)
+		}
+	}
+	// An image has several digests if its tag has moved only for other platforms.
+	for _, ref := range slices.Concat(j.bases.pulled, j.options.CurrentBases, digests) {
+		if found := ref[strings.LastIndex(ref, "@")+1:]; slices.Contains(digests, found) {
 			return tagged, digest.Digest(found)
 		}
 	}

@@ -171,6 +171,7 @@ func (j *job) send(ctx context.Context, archive io.Reader, options build.ImageBu
 			j.id = result.ID
 		}
 		steps, output := progress.Read(m)
+		j.bases.readStatus(m)
 		j.bases.read(steps, lines(m.Stream))
 		said = slices.Concat(said, steps, lines(j.redact(output+m.Stream)))
 		said = said[max(0, len(said)-lastLines):]

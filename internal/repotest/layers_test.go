@@ -195,7 +195,7 @@ func homes() map[string][]string {
 		"github.com/moby/term":                {"cli"},
 		"github.com/moby/patternmatcher":      {"internal/imagebuild"},
 		"github.com/ProtonMail/go-crypto":     {"cli/chart/source"},
-		"oras.land/oras-go":                   {"cli/chart/source"},
+		"oras.land/oras-go":                   {"cli/chart/source", "manager/internal/controllers/imageupdate"},
 		"github.com/mholt/acmez":              {"manager/certificate"},
 		"github.com/wneessen/go-mail":         {"manager/internal/controllers/notifier"},
 		"github.com/letsencrypt/pebble":       {"internal/acmetest"},

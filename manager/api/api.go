@@ -22,6 +22,7 @@ import (
 	"shoal/api"
 	"shoal/api/access"
 	"shoal/api/autoscale"
+	"shoal/api/imagespec"
 	"shoal/api/notify"
 	"shoal/api/route"
 	"shoal/api/stackspec"
@@ -102,6 +103,8 @@ type Config struct {
 	Distribution func(ctx context.Context, image, auth string) (registry.DistributionInspect, error)
 	// RegistryLogin returns errdefs.ErrUnauthenticated if a registry rejects credentials. Optional, but it needs Distribution.
 	RegistryLogin func(ctx context.Context, credentials registry.AuthConfig) error
+	// ImageTags asks registries about the tags of the services in a view. Optional.
+	ImageTags func(ctx context.Context, v *state.View, stacks []string) []imagespec.Tag
 	// HostNetworks returns the networks that new subnets should avoid, within a
 	// few seconds; nil: there are none.
 	HostNetworks func(context.Context) []allocator.HostNetwork

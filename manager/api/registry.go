@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"slices"
 
 	"shoal/api/imagespec"
 	"shoal/internal/apierr"
@@ -15,6 +16,20 @@ func (a *API) addRegistryRoutes(add func(method, pattern string, h handler)) {
 	}))
 	add("POST", imagespec.LoginsPath+"/{name}", withBody(a.putRegistryLogin))
 	add("DELETE", imagespec.LoginsPath+"/{name}", a.changer(registrylogin.PlanRemoval))
+	add("GET", imagespec.TagsPath, reader(a, a.listImageTags))
+}
+
+func (a *API) listImageTags(v *state.View, r *http.Request) ([]imagespec.Tag, error) {
+	stacks := r.URL.Query()["stack"]
+	for _, stack := range stacks {
+		if !slices.Contains(v.StackNames(), stack) {
+			return nil, apierr.Invalid("no such stack: %.80s; 'shoal stack ls' lists them", stack)
+		}
+	}
+	if a.config.ImageTags == nil {
+		return []imagespec.Tag{}, nil
+	}
+	return a.config.ImageTags(r.Context(), v, stacks), nil
 }
 
 func (a *API) putRegistryLogin(w http.ResponseWriter, r *http.Request, request imagespec.LoginRequest, body []byte) error {

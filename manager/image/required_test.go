@@ -54,14 +54,14 @@ func TestBuiltImageFollowsTheData(t *testing.T) {
 	}
 }
 
-func TestOnlyAManagerGetsImagesForABackup(t *testing.T) {
+func TestOnlyAManagerGetsImagesThatItDoesNotRun(t *testing.T) {
 	manager := statetest.Node("manager", func(n *state.Node) { n.Spec.Role = swarm.NodeRoleManager })
 	worker := statetest.Node("worker", func(n *state.Node) { n.Spec.Role = swarm.NodeRoleWorker })
 	during := statetest.View(manager, worker, &state.VolumeOperation{ID: "backup", Repository: &volumespec.Repository{Name: "offsite"}})
-	if !needs(during, "manager", testID) {
-		t.Error("the manager was refused")
+	if !needs(during, "manager", testID) || !needs(statetest.View(manager), "manager", testID) {
+		t.Error("the manager was refused the image of a backup, or the second copy of a build")
 	}
-	if needs(during, "worker", testID) || needs(statetest.View(manager), "manager", testID) {
-		t.Error("the image went to a worker, or to a manager without a backup")
+	if needs(during, "worker", testID) {
+		t.Error("the image went to a worker")
 	}
 }

@@ -242,6 +242,11 @@ func Unmet(n *state.Node, p *swarm.Placement) (failed []string) {
 	return failed
 }
 
+// HasPlatform reports whether a node can run an image that exists for some platforms, or for unknown ones.
+func HasPlatform(n *state.Node, platforms []swarm.Platform) bool {
+	return platformFits(platforms, n.Description.Platform)
+}
+
 func platformFits(wanted []swarm.Platform, have swarm.Platform) bool {
 	if len(wanted) == 0 {
 		return true

@@ -42,6 +42,7 @@ func checkWithoutRun(s *api.ServiceSpec) error {
 		apierr.At("Routes", checkRoutes(s)),
 		checkStrategy(s.Strategy),
 		apierr.At("Traffic", checkTraffic(s)),
+		apierr.At("ImageUpdate", checkImageUpdate(s)),
 		apierr.At("Autoscale", autoscaleErr),
 		apierr.At("DependsOn", dependencyErr),
 	)

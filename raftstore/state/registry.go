@@ -39,6 +39,7 @@ type tables struct {
 	quotas      *table[*Quota]
 
 	registryLogins *table[*RegistryLogin]
+	followedTags   *table[*FollowedTag]
 
 	gitSources   *table[*GitSource]
 	providers    *table[*Provider]
@@ -112,4 +113,5 @@ var kinds = []*kindInfo{
 	register(reservationKind(), func(t *tables) **table[*Reservation] { return &t.reservations }),
 	register(endedProblemKind(), func(t *tables) **table[*EndedProblem] { return &t.endedProblems }),
 	register(registryLoginKind(), func(t *tables) **table[*RegistryLogin] { return &t.registryLogins }),
+	register(followedTagKind(), func(t *tables) **table[*FollowedTag] { return &t.followedTags }),
 }

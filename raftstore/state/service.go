@@ -90,6 +90,8 @@ type Service struct {
 	Supersedes string `json:",omitempty" level:"5"`
 	// AuthPorts are those on which the forward_auth of any route asks it, and for which it has no route itself.
 	AuthPorts []uint16 `json:",omitempty" level:"5"`
+	// ImageUpdate is a setting.
+	ImageUpdate *api.ImageUpdate `json:",omitempty" level:"5"`
 }
 
 // LostProtection says that a rollback has let more clients through. It names routes by their Match.
@@ -275,6 +277,7 @@ func (s *Service) Settings() api.Settings {
 	out := api.Settings{Autoscale: s.Autoscale, DependsOn: s.DependsOn, Job: s.Job, Endpoints: s.Endpoints, Scheduling: s.Scheduling}
 	out.NetworkPolicy, out.Routes, out.Strategy = s.NetworkPolicy, s.Routes, s.Strategy
 	out.RouteOptions = s.RouteOptions
+	out.ImageUpdate = s.ImageUpdate
 	if s.Rebalance != "" {
 		out.Rebalance = new(string(s.Rebalance))
 	}
@@ -292,6 +295,12 @@ func (s *Service) SetSettings(to api.Settings) {
 	}
 	if to.Traffic != nil {
 		s.Traffic = *to.Traffic
+	}
+	if to.ImageUpdate != nil {
+		s.ImageUpdate = to.ImageUpdate
+		if to.ImageUpdate.Mode == "" {
+			s.ImageUpdate = nil
+		}
 	}
 	if to.Autoscale != nil {
 		if s.Autoscale = to.Autoscale; s.Autoscale.IsZero() {
@@ -345,6 +354,7 @@ func (s *Service) ReplaceSettings(to api.Settings) {
 	s.NetworkPolicy = nil
 	s.Scheduling = nil
 	s.Traffic = ""
+	s.ImageUpdate = nil
 	s.SetSettings(to)
 }
 

@@ -65,7 +65,7 @@ func Settings(s *api.Settings, scope Scope) []Key {
 			},
 		},
 		{Name: "deploy." + JobKey, OnService: true, Help: "Options of a job", Type: Type{Kind: "mapping", Keys: jobKeys()}},
-	}, scheduling(s.Scheduling, scope), strategies(&s.Strategy), networkPolicy(s.NetworkPolicy, scope), []Key{routes(&s.Routes, scope)})
+	}, scheduling(s.Scheduling, scope), strategies(&s.Strategy), networkPolicy(s.NetworkPolicy, scope), []Key{routes(&s.Routes, scope), imageUpdate(&s.ImageUpdate)})
 }
 
 // Task declares the extensions that apply to all containers of a task. identity is the name

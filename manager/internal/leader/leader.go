@@ -28,7 +28,6 @@ import (
 	"shoal/manager/internal/controllers/problem"
 	"shoal/manager/internal/controllers/promoter"
 	"shoal/manager/internal/controllers/referent"
-	"shoal/manager/internal/controllers/registrylogin"
 	"shoal/manager/internal/rules/quota"
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
@@ -123,9 +122,7 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 	}}
 
 	handlers.VolumeUsage, handlers.RefreshVolumes, handlers.VolumeOperations = volumes.Used, volumes.Refresh, operations
-	if handlers.RegistryLogin != nil {
-		l.Controllers["registry-logins"] = registrylogin.Renewer{Store: store, Registries: registrylogin.Registries{Login: handlers.RegistryLogin}}.Run
-	}
+	l.addRegistries(store, &handlers)
 	handlers.Disks = volumes
 	handlers.Autoscaling, handlers.FailureLogs, handlers.Failures = scaler.Observed, stacks.FailureLogs, l.failures
 	handlers.HostNetworks, handlers.Log, handlers.Registerer = c.HostNetworks, log, metrics

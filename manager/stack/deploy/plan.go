@@ -84,6 +84,7 @@ func (p *StackPlan) run(v *state.View) error {
 		}
 	}
 	p.checkStorageServices()
+	p.checkImageUpdates()
 	if err := p.faults.Err(); err != nil {
 		return err
 	}

@@ -175,7 +175,7 @@ func mountRules() []Rule {
 func buildRules() []Rule {
 	const b = "services.*.build"
 	return []Rule{
-		{b, "context dockerfile dockerfile_inline args labels target network shm_size extra_hosts ulimits cache_from tags pull no_cache", honoured, "built before deployment by the engine of the node you connect to"},
+		{b, "context dockerfile dockerfile_inline args labels target network shm_size extra_hosts ulimits cache_from tags pull no_cache", honoured, "built before deployment"},
 		{b + ".ulimits.*", "soft hard", honoured, "as in Compose"},
 		{b, "platforms", honoured, "one platform only"},
 		{b, "isolation", honoured, "`default`"},

@@ -19,7 +19,7 @@ import (
 func viewOf(t *testing.T, descriptions ...string) *state.View {
 	t.Helper()
 	store := statetest.New()
-	store.Put(&state.Cluster{ID: "c", FeatureLevel: state.LevelImages})
+	store.Put(&state.Cluster{FeatureLevel: state.LevelImages})
 	for _, description := range descriptions {
 		is := func(word string) bool { return strings.Contains(description, word) }
 		n := &state.Node{Capabilities: assignment.Capabilities()}
@@ -115,7 +115,7 @@ func TestWhatAGrantAllows(t *testing.T) {
 
 func TestABuildGetsOnlyTheLoginsOfItsStack(t *testing.T) {
 	store := statetest.New()
-	store.Put(&state.Cluster{ID: "c", FeatureLevel: state.LevelImages})
+	store.Put(&state.Cluster{FeatureLevel: state.LevelImages})
 	auth, _ := registry.EncodeAuthConfig(registry.AuthConfig{Username: "cluster"})
 	store.Put(&state.RegistryLogin{Spec: imagespec.LoginSpec{Registry: "docker.io"}, Auth: auth},
 		&state.RegistryLogin{Spec: imagespec.LoginSpec{Registry: "ghcr.io", Stacks: []string{"blog"}}, Auth: auth})

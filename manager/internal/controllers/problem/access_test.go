@@ -32,6 +32,13 @@ func accessScenarios() []scenario {
 		raise:  setLogin(imagespec.LoginFailure{Error: "registry registry.example rejected the user name or the password", Refused: true}),
 		repair: setLogin(imagespec.LoginFailure{}),
 	}, {
+		name: "deleted tag", kind: notify.ImageFailing, check: "registries", needsLevel4: true,
+		raise: func(c *cluster) {
+			failure := state.TagFailure{Error: "registry docker.io does not have this tag", Since: time.Now().Add(-24 * time.Hour)}
+			c.Put(&state.FollowedTag{Stack: "shop", Image: "web:1", CheckFailure: failure})
+		},
+		repair: func(c *cluster) { c.Put(&state.FollowedTag{Stack: "shop", Image: "web:1"}) },
+	}, {
 		name: "restored token", kind: notify.AccessUnconfirmed, check: "access", needsLevel4: true,
 		raise: func(c *cluster) {
 			c.Put(&state.Credential{ID: "ci", Hash: "1", Identity: access.Identity{Name: "ci"}})

@@ -76,6 +76,9 @@ func clusterKinds() []kind {
 		{name: notify.AccessUnconfirmed, find: unconfirmedAccess, severity: warning, state: "unconfirmed", check: "access"},
 		{name: notify.QuotaExceeded, find: exceededQuotas, severity: warning, state: "exceeded", check: "quotas"},
 		{name: notify.RegistryFailing, find: failingLogins, severity: warning, state: "login failing", check: "registries"},
+		{name: notify.ImageFailing, find: failingTags, severity: warning, state: "no image updates", check: "registries"},
+		{name: notify.ImageAvailable, find: availableImages, severity: warning},
+		{name: notify.ImageUpdated, find: updatedImages, severity: warning},
 		{name: notify.ControllerFailing, find: failingControllers, severity: warning, state: "failing", check: "controllers"},
 		{name: notify.DestinationFailing, find: failingDestinations, severity: warning, state: "failing", check: "notifications"},
 	}

@@ -48,7 +48,7 @@ func (f *fakeRegistry) registries() Registries {
 func newStore(t *testing.T) *statetest.Store {
 	t.Helper()
 	store := statetest.New()
-	store.Put(&state.Cluster{ID: "c", FeatureLevel: state.LevelImages})
+	store.Put(&state.Cluster{FeatureLevel: state.LevelImages})
 	return store
 }
 

@@ -1,0 +1,33 @@
+package imagespec
+
+import (
+	"time"
+
+	"shoal/api"
+)
+
+// TagsPath lists the tags that services run, after asking their registries.
+const TagsPath = "/shoal/v1/image-tags"
+
+// Tag compares the image of a service, or one of its base images, with its registry.
+type Tag struct {
+	Service string
+	Stack   string `json:",omitempty"`
+	Image   string // NAME:TAG
+	IsBase  bool   `json:",omitempty"`
+	// Digest is what the service runs. It is empty if the tag was not resolved, and the registry is not asked then.
+	Digest string `json:",omitempty"`
+	// Newest is what the registry has under the tag, unless Error says why that is not known.
+	Newest string `json:",omitempty"`
+	Error  string `json:",omitempty"`
+
+	// Mode is that of the services of the stack that share the image. The following fields are set only with one.
+	Mode api.ImageUpdateMode `json:",omitempty"`
+	// SeenAt is when the cluster first saw Newest.
+	SeenAt time.Time `json:",omitzero"`
+	// WaitsFor says why an automatic update has not started.
+	WaitsFor string `json:",omitempty"`
+}
+
+// HasMoved reports whether the registry has another image under the tag than the service runs.
+func (t Tag) HasMoved() bool { return t.Newest != "" && t.Newest != t.Digest }

@@ -1,0 +1,140 @@
+//go:build docker
+
+package image
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"shoal/api/notify"
+	"shoal/integration/harness"
+	"shoal/integration/lab"
+)
+
+const followCompose = `services:
+  web:
+    image: %[1]s:stable
+    ports: ["8080:8080"]
+    secrets: [password]
+    x-image-update: auto
+    healthcheck: {test: [CMD, /bin/check], interval: 300ms, retries: 10}
+    deploy:
+      replicas: 2
+      update_config: {order: start-first, monitor: 100ms}
+      rollback_config: {order: start-first, monitor: 100ms}
+  store:
+    image: %[1]s:stable
+    volumes: ["data:/data"]
+    deploy: {update_config: {monitor: 100ms}, rollback_config: {monitor: 100ms}}
+  cautious:
+    image: %[1]s:slow
+    x-image-update: notify
+secrets:
+  password: {x-generate: true}
+volumes:
+  data:
+`
+
+// followSite is a stack on three managers that follows two tags.
+type followSite struct {
+	*harness.RegistrySite
+	admin   harness.User
+	webhook *harness.Webhook
+}
+
+func TestImageUpdates(t *testing.T) {
+	t.Parallel()
+	site := harness.FormSite(t, 3, 3)
+	s := &followSite{RegistrySite: harness.NewRegistrySite(t, site), webhook: site.StartWebhook(t)}
+	s.admin = harness.User{Host: s.Host(1), Dir: t.TempDir()}
+	s.webhook.Add(t, s.Host(1), "--delay", "1s")
+	s.Login(t, harness.RegPassword)
+	push(t, s.RegistrySite, "stable", "1")
+	push(t, s.RegistrySite, "slow", "1")
+	harness.Must(t, os.WriteFile(filepath.Join(s.admin.Dir, "compose.yaml"), fmt.Appendf(nil, followCompose, s.Repo), 0o600))
+	s.admin.Expect(t, fmt.Sprintf("echo %s | shoal registry login -u %s %s", harness.RegPassword, harness.RegUser, s.Registry.Addr), 0)
+	s.admin.Expect(t, "sed /healthcheck/d compose.yaml >unchecked.yaml; shoal deploy -c unchecked.yaml shop", 1, "unchecked.yaml:6", "nothing would detect")
+	s.admin.Expect(t, "shoal deploy shop && shoal image ls", 0, "current")
+
+	s.followWithoutLeader(t)
+	s.rejectBadImage(t)
+	s.keepManualRollback(t)
+}
+
+func (s *followSite) revisions(t *testing.T) int {
+	t.Helper()
+	return len(strings.Fields(s.admin.Expect(t, "shoal stack history -q shop", 0)))
+}
+
+// awaitStatus has the leader check the tags until a service has a status, and the stack is in a state.
+func (s *followSite) awaitStatus(t *testing.T, want, state string) {
+	t.Helper()
+	harness.WaitFor(t, want, func() (string, bool) {
+		tags, _ := harness.ExitCode(t, s.Host(1), "image", "ls", "--format", "{{.Service}}:{{.Status}}")
+		stack, _ := harness.ExitCode(t, s.Host(1), "stack", "inspect", "--format", "{{.Phase}}", "shop")
+		return tags + stack, strings.Contains(tags, want) && strings.TrimSpace(stack) == state
+	})
+}
+
+func (s *followSite) awaitMessages(t *testing.T, kind notify.Kind, want ...notify.Status) {
+	t.Helper()
+	harness.WaitFor(t, fmt.Sprint(kind, want), func() (string, bool) {
+		got, _ := messagesOf(s.webhook, kind)
+		return fmt.Sprint(got), slices.Equal(got, want)
+	})
+}
+
+func (s *followSite) followWithoutLeader(t *testing.T) {
+	cautious, _ := pinnedImage(t, s.RegistrySite, "shop_cautious")
+	endLoad := s.StartLoad(t, 20)
+	push(t, s.RegistrySite, "slow", "2")
+	push(t, s.RegistrySite, "stable", "2")
+	s.awaitStatus(t, "shop_web:current", "deploying")
+	leader := s.Leader(t, s.Host(1))
+	harness.Must(t, leader.Daemon().Kill9())
+	harness.StartDaemon(t, leader)
+	s.awaitStatus(t, "shop_store:current", "deployed")
+	harness.NoRequestFailed(t, s.Site, endLoad())
+	if version := s.WebVersion(t, s.Host(1), "shop_web"); version != "2" || s.revisions(t) != 2 {
+		t.Errorf("version %s with %d revisions", version, s.revisions(t))
+	}
+	if now, _ := pinnedImage(t, s.RegistrySite, "shop_cautious"); now != cautious {
+		t.Errorf("notify has deployed %s", now)
+	}
+	s.admin.Expect(t, "shoal volume snapshot ls shop_data; shoal history shop", 0, "image-update-", "new image under the tag")
+	s.awaitMessages(t, notify.ImageAvailable, notify.Notice)
+	s.awaitMessages(t, notify.ImageUpdated, notify.Notice)
+}
+
+func (s *followSite) rejectBadImage(t *testing.T) {
+	crashing := lab.WebImage("local:crash", harness.WebBin(t))
+	crashing.Names = append([]string{"crash"}, slices.DeleteFunc(crashing.Names, func(name string) bool { return name == "crash" })...)
+	tarball, err := crashing.Tar()
+	harness.Must(t, err)
+	harness.Must(t, s.Host(1).LoadImage(t.Context(), tarball))
+	s.DockerAs(t, "tag", crashing.Ref, s.Repo+":stable")
+	s.DockerAs(t, "push", "-q", s.Repo+":stable")
+	s.awaitStatus(t, "this one has failed", "rolled back")
+	s.awaitMessages(t, notify.DeployFailed, notify.Firing)
+	before := s.revisions(t)
+
+	push(t, s.RegistrySite, "stable", "3")
+	s.awaitStatus(t, "shop_web:current", "deployed")
+	if version := s.WebVersion(t, s.Host(1), "shop_web"); version != "3" || s.revisions(t) != before+1 {
+		t.Errorf("version %s with %d new revisions", version, s.revisions(t)-before)
+	}
+	if snapshots := s.admin.Expect(t, "shoal volume snapshot ls shop_data", 0); strings.Count(snapshots, "image-update-") != 1 {
+		t.Errorf("want only the last snapshot:\n%s", snapshots)
+	}
+}
+
+func (s *followSite) keepManualRollback(t *testing.T) {
+	s.admin.Expect(t, "shoal rollback shop && shoal image ls shop", 0, "was rolled back")
+	if version := s.WebVersion(t, s.Host(1), "shop_web"); version != "2" {
+		t.Errorf("version %s after the rollback", version)
+	}
+}

@@ -1,0 +1,20 @@
+package leader
+
+import (
+	"shoal/manager/api"
+	"shoal/manager/controller"
+	"shoal/manager/internal/controllers/imageupdate"
+	"shoal/manager/internal/controllers/registrylogin"
+)
+
+// addRegistries adds the controllers that call registries, if the manager has an engine.
+func (l *Leader) addRegistries(store controller.Store, handlers *api.Config) {
+	if handlers.RegistryLogin == nil {
+		return
+	}
+	l.Controllers["registry-logins"] = registrylogin.Renewer{Store: store, Registries: registrylogin.Registries{Login: handlers.RegistryLogin}}.Run
+	resolver := &imageupdate.Resolver{CertsDir: imageupdate.CertsDir, Inspect: handlers.Distribution}
+	updater := imageupdate.New(imageupdate.Config{Store: store, Resolve: resolver.Resolve, Inspect: handlers.Distribution, Volumes: handlers.VolumeOperations.Planner})
+	l.Controllers["image-updates"] = updater.Run
+	handlers.ImageTags = updater.List
+}
