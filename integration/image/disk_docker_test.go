@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -136,6 +137,7 @@ func manyBuilds(t *testing.T, s *harness.Site, h *lab.Host) {
 		const script = "head -c %d /dev/urandom >noise; echo build-%d >line; DOCKER_BUILDKIT=%d shoal stack deploy -q %s"
 		p.user.Expect(t, fmt.Sprintf(script, buildBytes, build, build%2, p.stack), code)
 	}
+	users := buildAsUser(t, s.Engines[h])
 	written := 0
 	for build := 1; build <= builds; build++ {
 		before := freeBytes(t, h)
@@ -165,12 +167,33 @@ func manyBuilds(t *testing.T, s *harness.Site, h *lab.Host) {
 	if space.ImagesInUse < buildBytes || space.ImagesKept < buildBytes || space.Volumes < int64(written) {
 		t.Errorf("with %d bytes in the database: %+v", written, space)
 	}
-	p.user.Expect(t, fmt.Sprintf("shoal stack rollback --to %d %s", max(1, builds-20), p.stack), 1, "cannot be restored")
+	fillDisk(t, p, users)
+	p.user.Expect(t, fmt.Sprintf("shoal stack rollback --to %d %s", builds-2, p.stack), 1, "cannot be restored")
 	p.run(t, "shoal stack rollback "+p.stack)
 	p.run(t, "shoal exec "+p.stack+"_web /bin/web cat /line", fmt.Sprintf("build-%d", builds-1))
+}
+
+// fillDisk keeps space low until the node has freed all that it may, which includes none of the user's IDs.
+func fillDisk(t *testing.T, p *project, users []string) {
+	const leftBytes = 30 << 20
+	h := p.user.Host
+	harness.WaitFor(t, "only the current and the previous image", func() (string, bool) {
+		if surplus := freeBytes(t, h) - leftBytes; surplus > 0 {
+			harness.OnHost(t, h, "fallocate -l %d $(mktemp -p %s/docker)", surplus, h.Dir)
+		}
+		space := spaceOf(t, p)
+		images := strings.Fields(harness.EngineDocker(t, h, "images", "-q", p.stack+"-web:shoal-*"))
+		return fmt.Sprintf("%v %+v", images, space), len(images) == 2 && space.BuildCache == 0
+	})
+	contents := engineContents(t, p.site.Engines[h])
+	for _, id := range users {
+		if !slices.Contains(contents, id) {
+			t.Errorf("the user's image or cache record %s was removed", id)
+		}
+	}
 	left := harness.EngineDocker(t, h, "images", "--format", "{{.Repository}}")
-	harness.Contains(t, left, "base-"+p.stack) // the user's
-	other := harness.Others(s.Hosts(), h)[0]
+	harness.Contains(t, left, "base-"+p.stack)
+	other := harness.Others(p.site.Hosts(), h)[0]
 	for _, unused := range []string{"/app", "pruned-" + other.Name + "-web", "shoal.invalid/built"} { // pulled and copied earlier
 		if strings.Contains(left, unused) {
 			t.Errorf("the unused image %s is left:\n%s", unused, left)
