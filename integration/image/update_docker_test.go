@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"shoal/api/notify"
+	"shoal/api/stackspec"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 )
@@ -21,7 +22,7 @@ const followCompose = `services:
     ports: ["8080:8080"]
     secrets: [password]
     x-image-update: auto
-    healthcheck: {test: [CMD, /bin/check], interval: 300ms, retries: 10}
+    healthcheck: {test: [CMD, /bin/check, "http://127.0.0.1:8080/"], interval: 300ms, retries: 10}
     deploy:
       replicas: 2
       update_config: {order: start-first, monitor: 100ms}
@@ -65,18 +66,27 @@ func TestImageUpdates(t *testing.T) {
 	s.keepManualRollback(t)
 }
 
+func (s *followSite) serves(t *testing.T, version string) {
+	t.Helper()
+	harness.HostNamespace(s.Host(3)).Served(t, harness.At(s.Host(2).Addr, 8080), version)
+}
+
 func (s *followSite) revisions(t *testing.T) int {
 	t.Helper()
 	return len(strings.Fields(s.admin.Expect(t, "shoal stack history -q shop", 0)))
 }
 
-// awaitStatus has the leader check the tags until a service has a status, and the stack is in a state.
-func (s *followSite) awaitStatus(t *testing.T, want, state string) {
+// awaitStatus has the leader check the tags until a service has a status, and the stack is in one of the phases.
+func (s *followSite) awaitStatus(t *testing.T, want string, phases ...stackspec.Phase) {
 	t.Helper()
+	api := harness.Client(t, s.Host(1))
 	harness.WaitFor(t, want, func() (string, bool) {
 		tags, _ := harness.ExitCode(t, s.Host(1), "image", "ls", "--format", "{{.Service}}:{{.Status}}")
-		stack, _ := harness.ExitCode(t, s.Host(1), "stack", "inspect", "--format", "{{.Phase}}", "shop")
-		return tags + stack, strings.Contains(tags, want) && strings.TrimSpace(stack) == state
+		stack, err := api.InspectStack(t.Context(), "shop")
+		if err != nil {
+			return err.Error(), false
+		}
+		return fmt.Sprint(tags, stack.Phase), strings.Contains(tags, want) && slices.Contains(phases, stack.Phase)
 	})
 }
 
@@ -93,14 +103,15 @@ func (s *followSite) followWithoutLeader(t *testing.T) {
 	endLoad := s.StartLoad(t, 20)
 	push(t, s.RegistrySite, "slow", "2")
 	push(t, s.RegistrySite, "stable", "2")
-	s.awaitStatus(t, "shop_web:current", "deploying")
+	s.awaitStatus(t, "shop_web:current", stackspec.Deploying, stackspec.Deployed)
 	leader := s.Leader(t, s.Host(1))
 	harness.Must(t, leader.Daemon().Kill9())
 	harness.StartDaemon(t, leader)
-	s.awaitStatus(t, "shop_store:current", "deployed")
+	s.awaitStatus(t, "shop_store:current", stackspec.Deployed)
 	harness.NoRequestFailed(t, s.Site, endLoad())
-	if version := s.WebVersion(t, s.Host(1), "shop_web"); version != "2" || s.revisions(t) != 2 {
-		t.Errorf("version %s with %d revisions", version, s.revisions(t))
+	s.serves(t, "version 2")
+	if count := s.revisions(t); count != 2 {
+		t.Errorf("%d revisions", count)
 	}
 	if now, _ := pinnedImage(t, s.RegistrySite, "shop_cautious"); now != cautious {
 		t.Errorf("notify has deployed %s", now)
@@ -118,14 +129,15 @@ func (s *followSite) rejectBadImage(t *testing.T) {
 	harness.Must(t, s.Host(1).LoadImage(t.Context(), tarball))
 	s.DockerAs(t, "tag", crashing.Ref, s.Repo+":stable")
 	s.DockerAs(t, "push", "-q", s.Repo+":stable")
-	s.awaitStatus(t, "this one has failed", "rolled back")
+	s.awaitStatus(t, "this one has failed", stackspec.RolledBack)
 	s.awaitMessages(t, notify.DeployFailed, notify.Firing)
 	before := s.revisions(t)
 
 	push(t, s.RegistrySite, "stable", "3")
-	s.awaitStatus(t, "shop_web:current", "deployed")
-	if version := s.WebVersion(t, s.Host(1), "shop_web"); version != "3" || s.revisions(t) != before+1 {
-		t.Errorf("version %s with %d new revisions", version, s.revisions(t)-before)
+	s.awaitStatus(t, "shop_web:current", stackspec.Deployed)
+	s.serves(t, "version 3")
+	if added := s.revisions(t) - before; added != 1 {
+		t.Errorf("%d new revisions", added)
 	}
 	if snapshots := s.admin.Expect(t, "shoal volume snapshot ls shop_data", 0); strings.Count(snapshots, "image-update-") != 1 {
 		t.Errorf("want only the last snapshot:\n%s", snapshots)
@@ -134,7 +146,5 @@ func (s *followSite) rejectBadImage(t *testing.T) {
 
 func (s *followSite) keepManualRollback(t *testing.T) {
 	s.admin.Expect(t, "shoal rollback shop && shoal image ls shop", 0, "was rolled back")
-	if version := s.WebVersion(t, s.Host(1), "shop_web"); version != "2" {
-		t.Errorf("version %s after the rollback", version)
-	}
+	s.serves(t, "version 2")
 }

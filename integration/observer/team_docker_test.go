@@ -58,7 +58,7 @@ func (j *journey) pushLine(t *testing.T) {
 	j.version++
 	clients := j.shop.startTraffic(t, j.hosts)
 	commit := j.repository.Push(t, "one line", fmt.Sprintf(`sed -i 's/^VERSION = .*/VERSION = "%d"/' shop/web.py`, j.version))
-	j.judge(t, "until shoal git ls --format {{.Commit}}:{{.Status}} | grep "+commit+":deployed; do sleep 1; done", clients)
+	j.judge(t, "until shoal git ls --format {{.Stack}}:{{.Commit}}:{{.Status}} | grep shop:"+commit+":deployed; do sleep 1; done", clients)
 }
 
 func (j *journey) removeColleague(t *testing.T) {
