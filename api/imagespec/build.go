@@ -18,7 +18,7 @@ import (
 // by the files of the context as a tar archive. The response has a BuildEvent on each line.
 const BuildPath = "/shoal/v1/images/build"
 
-// BuilderLabel, with the value true, is on the nodes that run the builds. Without any, managers do.
+// BuilderLabel has the value true on the nodes that run the builds. Without any, managers do.
 const BuilderLabel = "shoal.builder"
 
 // The labels of a service with a built image.

@@ -95,7 +95,7 @@ func TestLowSpaceGivesUpOldRevisions(t *testing.T) {
 		"needed by another owner":  {serviceHistory(unchanged, stackHistory(1)...), "unused 2 3"},
 	} {
 		var images []assignment.Image
-		for _, id := range strings.Fields("3 5 1 unused 4 2") {
+		for id := range strings.FieldsSeq("3 5 1 unused 4 2") {
 			images = append(images, assignment.Image{ID: id, Names: []string{"app:" + id}, BuiltID: "last-copy", LowSpace: true})
 		}
 		if got := strings.Join(Unused(t.Context(), statetest.View(tc.objects...), "n1", images, nil), " "); got != tc.want {

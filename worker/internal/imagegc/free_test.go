@@ -133,7 +133,7 @@ func builtHistory(t *testing.T) (*Collector, *disk) {
 	}); !errors.Is(err, broken) {
 		t.Fatalf("a failed build returns %v", err)
 	}
-	for _, id := range strings.Fields("v1 v2 v3 v4") {
+	for id := range strings.FieldsSeq("v1 v2 v3 v4") {
 		err := c.Build(t.Context(), func() error { d.add("base", "", id+"-step", id); return nil })
 		if err := errors.Join(err, c.Adopt(t.Context(), id, "web", nil)); err != nil {
 			t.Fatal(err)

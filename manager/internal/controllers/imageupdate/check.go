@@ -94,6 +94,7 @@ func planRecords(v *state.View, answers map[string]answer, now time.Time) (chang
 		if a.digest != "" && a.digest != record.Newest {
 			record.Newest = a.digest
 			record.SeenAt = now
+			record.Snapshots = nil // or the new image would skip its wait
 			record.UpdateFailure = state.TagFailure{}
 		}
 		if len(t.outdated(record.Newest)) == 0 { // a user has deployed it

@@ -24,6 +24,9 @@ import (
 	"shoal/raftstore/state"
 )
 
+// retryEvery gives an update several attempts within its window, as when a backup keeps a volume busy.
+const retryEvery = window / 4
+
 // Config configures an Updater. All fields are required.
 type Config struct {
 	Store controller.Store
@@ -93,7 +96,7 @@ func (u *Updater) advance(ctx context.Context, key string, checkedAt time.Time) 
 		return time.Time{}, nil
 	}
 	d := t.decide(v, record, time.Now())
-	retryAt := record.UpdatedAt.Add(checkEvery)
+	retryAt := record.UpdatedAt.Add(retryEvery)
 	switch {
 	case isTakingSnapshots(v, record):
 		return time.Time{}, nil

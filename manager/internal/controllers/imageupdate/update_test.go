@@ -266,7 +266,7 @@ func TestFailuresChangeNothing(t *testing.T) {
 		writes := c.Updates()
 		c.pass(day)
 		c.want("shop", "1")
-		if failure := c.record().UpdateFailure; !strings.Contains(failure.Error, "platform of node") || c.Updates()-writes > 30 {
+		if failure := c.record().UpdateFailure; !strings.Contains(failure.Error, "platform of node") || c.Updates()-writes > int(day/retryEvery)+5 {
 			c.t.Errorf("failure of the update after %d writes: %+v", c.Updates()-writes, failure)
 		}
 		c.push("3", "amd64")
