@@ -13,6 +13,7 @@ type ImageUpdateMode string
 const (
 	ImageUpdateAuto   ImageUpdateMode = "auto"   // deploy it
 	ImageUpdateNotify ImageUpdateMode = "notify" // send a notice
+	ImageUpdateOff    ImageUpdateMode = "off"    // nothing, also if a service with the same image has another mode
 )
 
 // ImageUpdate has the cluster follow the tag of a stack's service, or those of its base images if it is built.

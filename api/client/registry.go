@@ -15,6 +15,11 @@ func (c *Client) ListRegistryLogins(ctx context.Context) ([]imagespec.Login, err
 	return get[[]imagespec.Login](ctx, c, imagespec.LoginsPath)
 }
 
+// CheckRegistryLogins is ListRegistryLogins after the registries have checked them.
+func (c *Client) CheckRegistryLogins(ctx context.Context) ([]imagespec.Login, error) {
+	return get[[]imagespec.Login](ctx, c, imagespec.LoginsPath+"?check=true")
+}
+
 // PutRegistryLogin checks a login with its registry, and creates or replaces it.
 func (c *Client) PutRegistryLogin(ctx context.Context, request imagespec.LoginRequest) (imagespec.Login, error) {
 	return post[imagespec.Login](ctx, c, objectPath("registries", request.Registry), request)

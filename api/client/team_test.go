@@ -35,6 +35,7 @@ func teamRequests(ctx context.Context, c *client.Client) map[string]error {
 		"DELETE /shoal/v1/git-sources/shop":       c.RemoveGitSource(ctx, "shop"),
 		"POST /shoal/v1/git-sources/shop/rebuild": c.RebuildGitSource(ctx, "shop"),
 		"GET /shoal/v1/image-tags?stack=shop":     errOf(c.ListImageTags(ctx, "shop")),
+		"GET /shoal/v1/registries?check=true":     errOf(c.CheckRegistryLogins(ctx)),
 		"GET /shoal/v1/registries":                errOf(c.ListRegistryLogins(ctx)),
 		"POST /shoal/v1/registries/ghcr.io":       errOf(c.PutRegistryLogin(ctx, imagespec.LoginRequest{LoginSpec: imagespec.LoginSpec{Registry: "ghcr.io"}})),
 		"DELETE /shoal/v1/registries/ghcr.io":     c.RemoveRegistryLogin(ctx, "ghcr.io"),

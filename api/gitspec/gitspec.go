@@ -144,6 +144,8 @@ type Status struct {
 	Generation uint64 `json:",omitempty" level:"5"`
 	// PullRequested is the last request that has asked for the newest base images.
 	PullRequested uint64 `json:",omitempty" level:"5"`
+	// PullOnly limits that request to the builds from one tag, for an automatic update. Other images then stay as they are.
+	PullOnly string `json:",omitempty" level:"5"`
 }
 
 // IsForced reports whether the newest commit is due even if its files were deployed before.

@@ -33,11 +33,13 @@ func accessOperations() map[string]operation {
 			query("before", openapi3.NewIntegerSchema(), "ID of the rule that it precedes. By default it is the last."),
 		}},
 		"DELETE /providers/{name}/rules/{rule}": {id: "ProviderRuleDelete", summary: "Remove a rule and revoke its tokens"},
-		"GET /registries":                       {id: "RegistryLoginList", summary: "List the cluster's registry logins", out: []imagespec.Login{}},
-		"POST /registries/{name}":               {id: "RegistryLoginPut", summary: "Check and store the login for a registry", in: imagespec.LoginRequest{}, out: imagespec.Login{}},
-		"DELETE /registries/{name}":             {id: "RegistryLoginDelete", summary: "Remove the login for a registry"},
-		"GET /quotas":                           {id: "QuotaList", summary: "List quotas and their usage", out: []quotaspec.Status{}},
-		"POST /quotas":                          {id: "QuotaPut", summary: "Create or replace a quota", in: quotaspec.Spec{}, out: quotaspec.Status{}},
-		"DELETE /quotas/{name}":                 {id: "QuotaDelete", summary: "Remove a quota"},
+		"GET /registries": {id: "RegistryLoginList", summary: "List the cluster's registry logins", out: []imagespec.Login{}, params: params{
+			query("check", openapi3.NewBoolSchema(), "Ask the registries first."),
+		}},
+		"POST /registries/{name}":   {id: "RegistryLoginPut", summary: "Check and store the login for a registry", in: imagespec.LoginRequest{}, out: imagespec.Login{}},
+		"DELETE /registries/{name}": {id: "RegistryLoginDelete", summary: "Remove the login for a registry"},
+		"GET /quotas":               {id: "QuotaList", summary: "List quotas and their usage", out: []quotaspec.Status{}},
+		"POST /quotas":              {id: "QuotaPut", summary: "Create or replace a quota", in: quotaspec.Spec{}, out: quotaspec.Status{}},
+		"DELETE /quotas/{name}":     {id: "QuotaDelete", summary: "Remove a quota"},
 	}
 }

@@ -2156,6 +2156,8 @@ components:
           type: array
         Prune:
           type: boolean
+        PullOnly:
+          type: string
         PullRequested:
           format: int64
           type: integer
@@ -8999,6 +9001,12 @@ paths:
   /shoal/v1/registries:
     get:
       operationId: RegistryLoginList
+      parameters:
+        - description: Ask the registries first.
+          in: query
+          name: check
+          schema:
+            type: boolean
       responses:
         "200":
           content:

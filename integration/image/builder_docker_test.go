@@ -210,13 +210,19 @@ func (s *builderSite) patchBase(t *testing.T) {
 	s.has(t, "shop_web", "/base", "patched")
 	s.has(t, "shop_api", "/base", "patched")
 
-	s.sync(t, `sed -i 's/^  init: true/&\n  x-image-update: auto\n  healthcheck: {test: [CMD, "true"], interval: 1s}/' compose.yaml`)
+	s.sync(t, `sed -i 's/^  init: true/&\n  x-image-update: auto\n  healthcheck: {test: [CMD, "true"], interval: 1s}/' compose.yaml
+		sed -i 's|^services:|&\n  idle: {image: "`+s.Repo+`:base", deploy: {replicas: 0}}|' compose.yaml`)
+	idle, _ := pinnedImage(t, s.RegistrySite, "shop_idle")
 	s.pushBase(t, "automatic")
 	harness.WaitFor(t, "the rebuild", func() (string, bool) {
 		out := s.admin.Expect(t, "shoal image ls shop; shoal git ls", 0)
 		return out, strings.Count(out, "current") == 2 && strings.Contains(out, "deployed")
 	})
 	s.has(t, "shop_api", "/base", "automatic")
+	s.admin.Expect(t, "shoal stack history --format {{.Message}} shop", 0, "with the new base image")
+	if now, _ := pinnedImage(t, s.RegistrySite, "shop_idle"); now != idle {
+		t.Errorf("the update of a base image has changed the image of another service to %s", now)
+	}
 }
 
 // countMessages comes later than the repair, because the message of a resolution waits for half a minute.

@@ -40,11 +40,9 @@ func clusterLogin(t *testing.T, s *harness.RegistrySite) {
 	admin.Expect(t, "TAG=1 shoal deploy team-a && TAG=2 shoal deploy team-a", 0)
 	onOneDigest(t, s, "team-a_web", "login-2")
 
-	// The password changes. A new leader checks all logins at once.
 	harness.Must(t, s.Registry.SetPassword(harness.RegUser, harness.RegHash))
 	defer func() { harness.Must(t, s.Registry.SetPassword(harness.RegUser, harness.RegNewHash)) }()
-	harness.Must(t, s.Host(1).Daemon().Stop(t.Context()))
-	harness.StartDaemon(t, s.Host(1))
+	admin.Expect(t, "TAG=2 shoal deploy team-a; shoal registry ls", 0, "the registry denies access", "rejected the user name or the password")
 	harness.WaitFor(t, "the problem", func() (string, bool) {
 		out, _ := harness.ExitCode(t, s.Host(1), "problems")
 		return out, strings.Contains(out, "shoal registry login --username "+harness.RegUser+" "+s.Registry.Addr)

@@ -24,6 +24,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"shoal/api/imagespec"
+	"shoal/internal/enginerr"
 	"shoal/internal/imagebuild/buildkit"
 )
 
@@ -71,7 +72,9 @@ func (e Engine) Build(ctx context.Context, options imagespec.BuildOptions, files
 			return Built{}, err
 		}
 	}
-	j.refreshBases(ctx)
+	if !options.Pull {
+		j.refreshBases(ctx)
+	}
 	if err := j.run(ctx); err != nil {
 		return Built{}, err
 	}
@@ -209,6 +212,9 @@ func lines(text string) []string {
 // Push sends an image to its registry and returns its name with the digest.
 func (e Engine) Push(ctx context.Context, name, auth string) (string, error) {
 	pinned, err := e.push(ctx, name, auth)
+	if err != nil && enginerr.RegistryDenied.Matches(err.Error()) {
+		err = fmt.Errorf("%w; a push uses your own credentials, so run 'docker login %s'", err, imagespec.RegistryOf(name))
+	}
 	if err != nil {
 		return "", fmt.Errorf("push %s: %w; to deploy without a registry, remove the registry from the image's name", name, err)
 	}

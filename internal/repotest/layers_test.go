@@ -252,7 +252,8 @@ func TestEachForeignDependencyHasOneHome(t *testing.T) {
 
 func TestDomainKnowsNoDockerClientOrStore(t *testing.T) {
 	for _, f := range goFiles(t) {
-		if !within(f.pkg, "internal") || f.test || free(f.pkg) {
+		callsEngine := within(f.pkg, "internal/imagebuild") // for both the CLI and workers, in a layer above the leaves
+		if !within(f.pkg, "internal") || callsEngine || f.test || free(f.pkg) {
 			continue
 		}
 		for _, imported := range f.imports(t) {

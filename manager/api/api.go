@@ -103,6 +103,8 @@ type Config struct {
 	Distribution func(ctx context.Context, image, auth string) (registry.DistributionInspect, error)
 	// RegistryLogin returns errdefs.ErrUnauthenticated if a registry rejects credentials. Optional, but it needs Distribution.
 	RegistryLogin func(ctx context.Context, credentials registry.AuthConfig) error
+	// CheckLogins has the registries check the stored logins, and records the results. Optional.
+	CheckLogins func(context.Context) error
 	// ImageTags asks registries about the tags of the services in a view. Optional.
 	ImageTags func(ctx context.Context, v *state.View, stacks []string) []imagespec.Tag
 	// HostNetworks returns the networks that new subnets should avoid, within a

@@ -11,12 +11,24 @@ import (
 )
 
 func (a *API) addRegistryRoutes(add func(method, pattern string, h handler)) {
-	add("GET", imagespec.LoginsPath, reader(a, func(v *state.View, _ *http.Request) ([]imagespec.Login, error) {
-		return registrylogin.List(v), nil
-	}))
+	add("GET", imagespec.LoginsPath, reader(a, a.listRegistryLogins))
 	add("POST", imagespec.LoginsPath+"/{name}", withBody(a.putRegistryLogin))
 	add("DELETE", imagespec.LoginsPath+"/{name}", a.changer(registrylogin.PlanRemoval))
 	add("GET", imagespec.TagsPath, reader(a, a.listImageTags))
+}
+
+func (a *API) listRegistryLogins(v *state.View, r *http.Request) ([]imagespec.Login, error) {
+	checks, err := boolParam(r, "check")
+	if err != nil || !checks || a.config.CheckLogins == nil {
+		return registrylogin.List(v), err
+	}
+	if err := a.config.CheckLogins(r.Context()); err != nil {
+		return nil, err
+	}
+	if v, err = a.config.Linearizable(r.Context()); err != nil {
+		return nil, err
+	}
+	return registrylogin.List(v), nil
 }
 
 func (a *API) listImageTags(v *state.View, r *http.Request) ([]imagespec.Tag, error) {

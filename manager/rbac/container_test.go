@@ -186,7 +186,7 @@ func TestEveryFieldIsReviewed(t *testing.T) {
 		reflect.TypeFor[swarm.Privileges](): "CredentialSpec SELinuxContext Seccomp AppArmor NoNewPrivileges",
 		reflect.TypeFor[swarm.TaskSpec]():   "ContainerSpec PluginSpec NetworkAttachmentSpec Resources RestartPolicy Placement Networks LogDriver ForceUpdate Runtime",
 		reflect.TypeFor[mount.Mount]():      "Type Source Target ReadOnly Consistency BindOptions VolumeOptions ImageOptions TmpfsOptions ClusterOptions",
-		reflect.TypeFor[api.Settings]():     "Rebalance DependsOn Autoscale Job Endpoints Scheduling NetworkPolicy Routes RouteOptions Strategy Traffic",
+		reflect.TypeFor[api.Settings]():     "Rebalance DependsOn Autoscale Job Endpoints Scheduling NetworkPolicy Routes RouteOptions Strategy Traffic ImageUpdate",
 		reflect.TypeFor[stackspec.Spec]():   "Services Networks Secrets Configs Claims ExternalVolumes Quota GeneratedSecrets",
 	} {
 		for _, f := range reflect.VisibleFields(typ) {

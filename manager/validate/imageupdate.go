@@ -14,14 +14,14 @@ const maxImageAge = 365 * 24 * time.Hour
 
 func checkImageUpdate(s *api.ServiceSpec) error {
 	u := query.Deref(s.ImageUpdate)
-	if u == (api.ImageUpdate{}) {
+	if u == (api.ImageUpdate{}) || u.Mode == api.ImageUpdateOff {
 		return nil
 	}
 	fileImage := s.Labels[stackspec.ImageLabel]
 	_, errSchedule := u.Timetable()
 	switch {
 	case u.Mode != api.ImageUpdateAuto && u.Mode != api.ImageUpdateNotify:
-		return apierr.Invalid("invalid image update mode %.40q: use auto or notify", u.Mode)
+		return apierr.Invalid("invalid image update mode %.40q: use auto, notify or off", u.Mode)
 	case s.Labels[stackspec.Label] == "":
 		return apierr.Invalid("only the services of a stack can follow a tag: deploy it with shoal deploy")
 	case fileImage != "" && IsPinned(fileImage):

@@ -18,6 +18,7 @@ import (
 
 	"shoal/api/access"
 	"shoal/api/client"
+	"shoal/api/gitspec"
 	"shoal/api/imagespec"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
@@ -50,7 +51,7 @@ func provideImages(
 	if d.wait.Quiet {
 		b.Progress = io.Discard
 	}
-	if err := chooseBases(ctx, api, p, d.pull); err != nil {
+	if err := chooseBases(ctx, api, p, d.pull, s.Getenv(gitspec.EnvPullOnly)); err != nil {
 		return nil, err
 	}
 	isInCluster, err := buildsInCluster(ctx, api, b, p.Name, rights)
@@ -74,19 +75,20 @@ func provideImages(
 }
 
 // chooseBases has each build use the newest base images, or at least those of the image that it replaces.
-func chooseBases(ctx context.Context, api *client.Client, p *compose.Project, pull bool) error {
+func chooseBases(ctx context.Context, api *client.Client, p *compose.Project, pullsAll bool, pulledTag string) error {
 	running, err := api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", inStack(p.Name)))})
 	if err != nil {
 		return err
 	}
 	for i := range p.Builds {
 		image := &p.Builds[i]
-		image.Pull = image.Pull || pull
 		for _, s := range running {
-			if s.Spec.Labels[stackspec.ImageLabel] == image.Name && !image.Pull {
+			if s.Spec.Labels[stackspec.ImageLabel] == image.Name {
 				image.CurrentBases = append(image.CurrentBases, imagespec.Bases(s.Spec.Labels)...)
 			}
 		}
+		isRequested := func(base string) bool { return strings.HasPrefix(base, pulledTag+"@") }
+		image.Pull = image.Pull || pullsAll || slices.ContainsFunc(image.CurrentBases, isRequested)
 	}
 	return nil
 }

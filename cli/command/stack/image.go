@@ -6,12 +6,15 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
+	"shoal/internal/enginerr"
 	"shoal/internal/pin"
 )
 
@@ -77,8 +80,9 @@ func resolveImages(ctx context.Context, s *command.Shell, api *client.Client, i 
 func resolveImage(ctx context.Context, api *client.Client, when string, s *stackspec.Service, running swarm.ServiceSpec) (warning string) {
 	t := &s.TaskTemplate
 	same := running.TaskTemplate.ContainerSpec != nil && pin.SameImage(running.TaskTemplate.ContainerSpec.Image, t.ContainerSpec.Image)
+	asked := &lastError{Inspector: api}
 	if when == "always" || when == "changed" && !same {
-		if warning = command.PinImage(ctx, api, t, s.RegistryAuth); warning == "" {
+		if warning = pin.Resolve(ctx, asked, t, s.RegistryAuth); warning == "" {
 			return ""
 		}
 	}
@@ -88,6 +92,9 @@ func resolveImage(ctx context.Context, api *client.Client, when string, s *stack
 	c, now := *t.ContainerSpec, running.TaskTemplate.ContainerSpec.Image
 	if warning != "" && now != c.Image {
 		warning = fmt.Sprintf("image %s could not be accessed on a registry: service %s keeps its current image, %s", c.Image, s.Name, now)
+		if errdefs.IsUnauthorized(asked.err) || errdefs.IsPermissionDenied(asked.err) || enginerr.RegistryDenied.Matches(fmt.Sprint(asked.err)) {
+			warning += "; the registry denies access, and 'shoal registry ls' shows whether a working login covers this stack"
+		}
 	} else {
 		warning = ""
 	}
@@ -96,6 +103,17 @@ func resolveImage(ctx context.Context, api *client.Client, when string, s *stack
 		keepPlatforms(t, p.Platforms)
 	}
 	return warning
+}
+
+// lastError records why a registry has given no digest.
+type lastError struct {
+	pin.Inspector
+	err error
+}
+
+func (l *lastError) DistributionInspect(ctx context.Context, image, auth string) (found registry.DistributionInspect, _ error) {
+	found, l.err = l.Inspector.DistributionInspect(ctx, image, auth)
+	return found, l.err
 }
 
 // keepPlatforms: those that an image exists for go with the image.

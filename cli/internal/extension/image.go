@@ -6,12 +6,10 @@ import (
 	"shoal/api"
 )
 
-const imageUpdatesOff = "off"
-
 // imageUpdate is a mode, or a mapping whose mode is auto by default.
 func imageUpdate(p **api.ImageUpdate) Key {
 	u := new(*cmp.Or(*p, &api.ImageUpdate{}))
-	mode := choice(&u.Mode, string(api.ImageUpdateAuto), string(api.ImageUpdateNotify), imageUpdatesOff)
+	mode := choice(&u.Mode, string(api.ImageUpdateAuto), string(api.ImageUpdateNotify), string(api.ImageUpdateOff))
 	options := mapping(
 		key("mode", "Deploy the new image, or send a notice; auto by default", mode),
 		key("schedule", "Cron expression; an update starts within an hour after one of its times", text(&u.Schedule)),
@@ -29,9 +27,7 @@ func imageUpdate(p **api.ImageUpdate) Key {
 			mode.read(v)
 		}
 		u.Mode = cmp.Or(u.Mode, api.ImageUpdateAuto)
-		if u.Mode != imageUpdatesOff {
-			*p = u
-		}
+		*p = u
 	}
 	t.write = func() any {
 		if *u == (api.ImageUpdate{Mode: u.Mode}) {

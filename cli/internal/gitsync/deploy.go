@@ -52,6 +52,9 @@ func (p *poll) send(ctx context.Context, commit gitspec.Commit) (output string, 
 	if err == nil && p.compare != nil {
 		err = p.compare(ctx)
 	}
+	if err == nil && p.updatesBase() {
+		err = os.Setenv(gitspec.EnvPullOnly, p.source.PullOnly)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -76,12 +79,23 @@ func (p *poll) plan(commit gitspec.Commit, output string) string {
 	return text[:min(len(text), gitspec.MaxPlanBytes+1)]
 }
 
+func (p *poll) pulls() bool       { return p.source.PullRequested > p.source.SyncsDone }
+func (p *poll) updatesBase() bool { return p.pulls() && p.source.PullOnly != "" }
+
 // arguments returns the command that deploys a commit without waiting for it.
 func (p *poll) arguments(commit gitspec.Commit) []string {
 	const maxMessageBytes = 200
 	spec := p.source.Spec
 	args := []string{"stack", "deploy", "--wait-timeout=" + gitspec.DeployTimeout.String(), fmt.Sprint("--prune=", spec.Prune)}
-	args = append(args, fmt.Sprint("--no-build=", !spec.Builds()), fmt.Sprint("--pull=", p.source.PullRequested > p.source.SyncsDone))
+	args = append(args, fmt.Sprint("--no-build=", !spec.Builds()))
+	message := commit.Short() + " " + commit.Subject
+	switch {
+	case p.updatesBase():
+		args = append(args, "--resolve-image=changed")
+		message = commit.Short() + " with the new base image " + p.source.PullOnly
+	case p.pulls():
+		args = append(args, "--pull")
+	}
 	operands := []string{spec.Stack}
 	if spec.Chart != "" {
 		args = []string{"app", "upgrade", "--install", "--reset-values", "--hide-notes", "--timeout=" + gitspec.DeployTimeout.String()}
@@ -97,7 +111,7 @@ func (p *poll) arguments(commit gitspec.Commit) []string {
 	if _, err := os.Stat(gitspec.AgeKeyFile); err == nil {
 		args = append(args, "--age-key="+gitspec.AgeKeyFile)
 	}
-	args = append(args, "--detach", "--message="+plain.Line(commit.Short()+" "+commit.Subject, maxMessageBytes))
+	args = append(args, "--detach", "--message="+plain.Line(message, maxMessageBytes))
 	return append(args, operands...)
 }
 

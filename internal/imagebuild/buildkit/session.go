@@ -19,9 +19,10 @@ import (
 	"sync"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/cli/cli/config/credentials"
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/client"
+
+	"shoal/api/imagespec"
 )
 
 // Session holds what the engine may request during one build.
@@ -140,13 +141,10 @@ func (s *Session) secret(request message) (message, error) {
 
 func (s *Session) credentials(request message) (message, error) {
 	const hostField, username, secret = 1, 1, 2
-	host := request.text(hostField)
-	if host == "registry-1.docker.io" {
-		host = "index.docker.io"
-	}
+	host := imagespec.NormalizeRegistry(request.text(hostField))
 	for _, key := range slices.Sorted(maps.Keys(s.Credentials)) {
 		switch auth := s.Credentials[key]; {
-		case credentials.ConvertToHostname(key) != host:
+		case imagespec.NormalizeRegistry(key) != host:
 		case auth.IdentityToken != "":
 			return message{}.withString(secret, auth.IdentityToken), nil
 		default:

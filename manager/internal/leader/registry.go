@@ -12,7 +12,9 @@ func (l *Leader) addRegistries(store controller.Store, handlers *api.Config) {
 	if handlers.RegistryLogin == nil {
 		return
 	}
-	l.Controllers["registry-logins"] = registrylogin.Renewer{Store: store, Registries: registrylogin.Registries{Login: handlers.RegistryLogin}}.Run
+	renewer := registrylogin.Renewer{Store: store, Registries: registrylogin.Registries{Login: handlers.RegistryLogin}}
+	l.Controllers["registry-logins"] = renewer.Run
+	handlers.CheckLogins = renewer.RenewAll
 	resolver := &imageupdate.Resolver{CertsDir: imageupdate.CertsDir, Inspect: handlers.Distribution}
 	updater := imageupdate.New(imageupdate.Config{Store: store, Resolve: resolver.Resolve, Inspect: handlers.Distribution, Volumes: handlers.VolumeOperations.Planner})
 	l.Controllers["image-updates"] = updater.Run

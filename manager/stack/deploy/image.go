@@ -1,10 +1,12 @@
 package deploy
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
@@ -53,7 +55,15 @@ func (p *StackPlan) checkImageUpdates() {
 			err = apierr.Invalid("the tag latest can bring a major version that cannot read the data in its volume: name a version, or use notify")
 		}
 		p.faults.Add("service", s.Spec.Name, apierr.At("ImageUpdate", err))
+		if i := slices.IndexFunc(sharing, refusesUpdates); i >= 0 && !p.isBuilt(s) {
+			p.Out.Warnings = append(p.Out.Warnings, fmt.Sprintf("service %s: its image is not updated automatically, because %s has the same tag with x-image-update: %s",
+				s.Spec.Name, sharing[i].Spec.Name, sharing[i].ImageUpdate.Mode))
+		}
 	}
+}
+
+func refusesUpdates(s *state.Service) bool {
+	return s.ImageUpdate != nil && s.ImageUpdate.Mode != api.ImageUpdateAuto
 }
 
 func imageOf(s *state.Service) string { return query.Deref(s.Spec.TaskTemplate.ContainerSpec).Image }
@@ -83,5 +93,10 @@ func hasTagLatest(s *state.Service) bool {
 }
 
 func writesVolume(s *state.Service) bool {
-	return slices.ContainsFunc(binding.Mounts(&s.Spec.TaskTemplate), func(m binding.Mount) bool { return !m.ReadOnly })
+	isWritable := func(m binding.Mount) bool { return !m.ReadOnly }
+	isWritableBind := func(m mount.Mount) bool {
+		return m.Type == mount.TypeBind && !m.ReadOnly && !strings.HasSuffix(m.Source, ".sock")
+	}
+	return slices.ContainsFunc(binding.Mounts(&s.Spec.TaskTemplate), isWritable) ||
+		slices.ContainsFunc(query.Deref(s.Spec.TaskTemplate.ContainerSpec).Mounts, isWritableBind)
 }

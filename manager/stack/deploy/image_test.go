@@ -20,7 +20,7 @@ import (
 	"shoal/raftstore/state/statetest"
 )
 
-// following returns a service of the stack shop. The words are auto, notify, checked, routed and volume.
+// following returns a service of the stack shop. The words are auto, notify, checked, routed, volume and bind.
 func following(name, image, words string) (s stackspec.Service) {
 	s.Name = "shop_" + name
 	s.Labels = map[string]string{stackspec.Label: "shop", stackspec.ImageLabel: image}
@@ -34,6 +34,8 @@ func following(name, image, words string) (s stackspec.Service) {
 			s.Labels[ingress.Label] = "shop.example.com:80"
 		case "volume":
 			c.Mounts = []mount.Mount{{Type: mount.TypeVolume, Source: "shop_data", Target: "/data"}}
+		case "bind":
+			c.Mounts = []mount.Mount{{Type: mount.TypeBind, Source: "/srv/data", Target: "/data"}}
 		default:
 			s.ImageUpdate = &api.ImageUpdate{Mode: api.ImageUpdateMode(word)}
 		}
@@ -65,9 +67,10 @@ func TestWhichImageUpdatesAreRefused(t *testing.T) {
 		"no check":                 {services{following("web", "web:1", "auto")}, "nothing would detect"},
 		"a check of another image": {services{following("web", "web:1", "routed"), following("db", "db:1", "auto")}, "nothing would detect"},
 		"latest with data":         {services{following("db", "registry.example:5000/db", "auto checked volume")}, "major version"},
+		"latest with a bind":       {services{following("db", "db", "auto checked bind")}, "major version"},
 		"latest with shared data":  {services{following("db", "db", "checked volume"), following("dump", "db:latest", "auto")}, "major version"},
 		"a digest":                 {services{following("web", "web:1@sha256:"+strings.Repeat("a", 64), "notify")}, "never moves"},
-		"an unknown mode":          {services{following("web", "web:1", "always")}, "use auto or notify"},
+		"an unknown mode":          {services{following("web", "web:1", "always")}, "use auto, notify or off"},
 		"a bad schedule":           {with(api.ImageUpdate{Mode: api.ImageUpdateAuto, Schedule: "nightly"}), "invalid schedule"},
 		"a zone alone":             {with(api.ImageUpdate{Mode: api.ImageUpdateAuto, TimeZone: "UTC"}), "no effect"},
 		"a scheduled notice":       {with(api.ImageUpdate{Mode: api.ImageUpdateNotify, Schedule: "@daily"}), "no effect"},

@@ -46,6 +46,7 @@ func login(s *command.Shell) *command.Command {
 			request.Registry = imagespec.NormalizeRegistry(args[0])
 		}
 		request.Stacks = *stacks
+		request.Program = strings.TrimPrefix(request.Program, "docker-credential-")
 		if (request.Username == "") == (request.Program == "") {
 			return &command.ExitError{Code: command.CodeFlag, Err: errors.New("specify either --username or --program")}
 		}
@@ -99,7 +100,7 @@ func list(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List logins, and whether their registries accept them", Flags: f,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
-			logins, err := api.ListRegistryLogins(ctx)
+			logins, err := api.CheckRegistryLogins(ctx)
 			if err != nil {
 				return command.NeedsUpgrade(err, feature)
 			}

@@ -177,14 +177,21 @@ func PlanResume(v *state.View, stack string) ([]state.Change, error) {
 }
 
 // PlanSync has the newest commit deployed, also if its files were deployed before.
-func PlanSync(v *state.View, stack string) ([]state.Change, error) { return planSync(v, stack, false) }
+func PlanSync(v *state.View, stack string) ([]state.Change, error) {
+	return planSync(v, stack, false, "")
+}
 
 // PlanRebuild is PlanSync with builds from the newest base images.
 func PlanRebuild(v *state.View, stack string) ([]state.Change, error) {
-	return planSync(v, stack, true)
+	return planSync(v, stack, true, "")
 }
 
-func planSync(v *state.View, stack string, pull bool) ([]state.Change, error) {
+// PlanBaseUpdate is PlanRebuild for the builds from one tag. It changes no other image.
+func PlanBaseUpdate(v *state.View, stack, base string) ([]state.Change, error) {
+	return planSync(v, stack, true, base)
+}
+
+func planSync(v *state.View, stack string, pull bool, only string) ([]state.Change, error) {
 	return edit(v, stack, func(s *state.GitSource) error {
 		if fault := FaultOf(v.Whole(), s); fault != nil {
 			return apierr.Conflict("%s", fault)
@@ -195,6 +202,7 @@ func planSync(v *state.View, stack string, pull bool) ([]state.Change, error) {
 		s.Status.SyncsRequested++
 		if pull {
 			s.Status.PullRequested = s.Status.SyncsRequested
+			s.Status.PullOnly = only
 		}
 		return cmp.Or(query.CheckStarted(v, stack), checkActive(v, s))
 	})

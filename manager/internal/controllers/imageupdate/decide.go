@@ -8,6 +8,7 @@ import (
 	"shoal/api/gitspec"
 	"shoal/api/notify"
 	"shoal/api/stackspec"
+	"shoal/internal/timeutil"
 	"shoal/manager/controller"
 	"shoal/manager/internal/controllers/gitsource"
 	"shoal/manager/query"
@@ -83,6 +84,8 @@ func (t *target) obstacle(v *state.View, record *state.FollowedTag, now time.Tim
 		return "the start of the stack, which is stopped"
 	case phase != stackspec.Deployed && phase != stackspec.RolledBack, slices.ContainsFunc(t.users, isPending):
 		return "the stack to converge"
+	case !slices.ContainsFunc(t.outdated(record.Newest), runsTasks):
+		return "a replica that would test it"
 	case t.isBase && !isAtItsCommit(v, v.GitSource(t.stack)):
 		return "a commit that is deployed without changes by hand, because a build deploys the newest one"
 	}
@@ -93,10 +96,15 @@ func (t *target) obstacle(v *state.View, record *state.FollowedTag, now time.Tim
 	}
 	for other := range v.FollowedTags() {
 		if other.Key() != record.Key() && (len(other.Snapshots) > 0 || isUpdating(v, other, now)) {
-			return "another update of an image"
+			return "the update of another image, for at most " + timeutil.FormatDuration(2*deployTimeout) + " after its snapshots"
 		}
 	}
 	return ""
+}
+
+// runsTasks is also true of a service that sleeps, which an update wakes.
+func runsTasks(s *state.Service) bool {
+	return s.Spec.Mode.Replicated == nil || s.Replicas() > 0 || s.AutoscalePolicy().Applies()
 }
 
 // isAtItsCommit reports whether a sync would change nothing but images. It may follow a rebuild that has failed.

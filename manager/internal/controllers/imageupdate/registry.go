@@ -61,7 +61,7 @@ func (r *Resolver) Resolve(ctx context.Context, image, encodedAuth string) (stri
 	case errors.Is(err, errdef.ErrNotFound):
 		return "", fmt.Errorf("registry %s does not have this tag", host)
 	case errors.Is(err, auth.ErrBasicCredentialNotFound), hasResponded && isDenial(response.StatusCode):
-		return "", fmt.Errorf("registry %s denies access; log in with 'shoal registry login --username USER %[1]s'", host)
+		return "", fmt.Errorf("registry %s denies access; 'shoal registry ls' shows whether a working login covers this stack", host)
 	case hasResponded:
 		return "", fmt.Errorf("registry %s responded with %d %s", host, response.StatusCode, http.StatusText(response.StatusCode))
 	}

@@ -119,6 +119,9 @@ func (t *target) predates(v *state.View, digest string, at time.Time) bool {
 func (t *target) policy() (merged api.ImageUpdate) {
 	for _, u := range t.users {
 		own := query.Deref(u.service.ImageUpdate)
+		if own.Mode == api.ImageUpdateOff {
+			return api.ImageUpdate{}
+		}
 		if merged.Mode == "" || own.Mode == api.ImageUpdateNotify {
 			merged.Mode = own.Mode
 		}

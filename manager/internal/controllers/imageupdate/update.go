@@ -177,7 +177,7 @@ func (s *step) next() ([]state.Change, error) {
 func (s *step) deploy() ([]state.Change, error) {
 	t := s.target
 	if t.isBase {
-		return gitsource.PlanRebuild(s.view, t.stack)
+		return gitsource.PlanBaseUpdate(s.view, t.stack, t.image)
 	}
 	outdated := t.outdated(s.record.Newest)
 	var errs []error

@@ -32,9 +32,9 @@ type cluster struct {
 	*statetest.Store
 	t *testing.T
 
-	mu           sync.Mutex
-	version      string // under the tag web:1; empty: the registry is down
-	architecture string
+	mu            sync.Mutex
+	version       string            // under the tag web:1; empty: the registry is down
+	architectures map[string]string // by digest
 }
 
 func inCluster(t *testing.T, test func(*cluster)) {
@@ -42,7 +42,7 @@ func inCluster(t *testing.T, test func(*cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		node := statetest.Node("n1")
 		node.Description.Platform = swarm.Platform{OS: "linux", Architecture: "x86_64"}
-		c := &cluster{t: t, version: "1", architecture: "amd64", Store: statetest.New(&state.Cluster{FeatureLevel: state.Level}, node)}
+		c := &cluster{t: t, version: "1", architectures: map[string]string{}, Store: statetest.New(&state.Cluster{FeatureLevel: state.Level}, node)}
 		volumes := func(*state.View, string, time.Time) (*operation.Planner, error) { return &operation.Planner{}, nil }
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
@@ -66,17 +66,17 @@ func (c *cluster) resolve(context.Context, string, string) (string, error) {
 	return digest.FromString(c.version).String(), nil
 }
 
-func (c *cluster) inspect(context.Context, string, string) (registry.DistributionInspect, error) {
+func (c *cluster) inspect(_ context.Context, image, _ string) (registry.DistributionInspect, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return registry.DistributionInspect{Platforms: []ocispec.Platform{{OS: "linux", Architecture: c.architecture}}}, nil
+	return registry.DistributionInspect{Platforms: []ocispec.Platform{{OS: "linux", Architecture: c.architectures[strings.TrimPrefix(image, "web:1@")]}}}, nil
 }
 
 func (c *cluster) push(version, architecture string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.version = version
-	c.architecture = architecture
+	c.architectures[digest.FromString(version).String()] = architecture
 }
 
 func (c *cluster) pass(d time.Duration) {
@@ -220,6 +220,31 @@ func TestARollbackStays(t *testing.T) {
 				c.push("3", "amd64")
 				c.pass(checkEvery)
 				c.want("shop", "3")
+			})
+		})
+	}
+}
+
+func TestWhatKeepsASharedImage(t *testing.T) {
+	for name, change := range map[string]func(*state.Service){
+		"off": func(s *state.Service) {
+			if s.ImageUpdate == nil {
+				s.ImageUpdate = &api.ImageUpdate{Mode: api.ImageUpdateOff}
+			}
+		},
+		"no replicas": func(s *state.Service) { s.Spec.Mode.Replicated = &swarm.ReplicatedService{Replicas: new(uint64)} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(c *cluster) {
+				c.deploy("shop", "1", auto())
+				for s := range c.View().Services() {
+					changed := *s
+					change(&changed)
+					c.Put(&changed)
+				}
+				c.push("2", "amd64")
+				c.pass(day)
+				c.want("shop", "1")
 			})
 		})
 	}

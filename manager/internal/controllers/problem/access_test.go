@@ -32,9 +32,9 @@ func accessScenarios() []scenario {
 		raise:  setLogin(imagespec.LoginFailure{Error: "registry registry.example rejected the user name or the password", Refused: true}),
 		repair: setLogin(imagespec.LoginFailure{}),
 	}, {
-		name: "deleted tag", kind: notify.ImageFailing, check: "registries", needsLevel4: true,
+		name: "deleted tag", kind: notify.ImageFailing, check: "registries", audience: "shop", needsLevel4: true, delay: 24 * time.Hour,
 		raise: func(c *cluster) {
-			failure := state.TagFailure{Error: "registry docker.io does not have this tag", Since: time.Now().Add(-24 * time.Hour)}
+			failure := state.TagFailure{Error: "registry docker.io does not have this tag", Since: time.Now()}
 			c.Put(&state.FollowedTag{Stack: "shop", Image: "web:1", CheckFailure: failure})
 		},
 		repair: func(c *cluster) { c.Put(&state.FollowedTag{Stack: "shop", Image: "web:1"}) },

@@ -3,6 +3,7 @@ package registrylogin
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -49,6 +50,11 @@ func (r Renewer) Run(ctx context.Context) error {
 		}
 		return next, noderpc.Fanout[*state.RegistryLogin]{Nodes: logins}.Run(ctx, r.renew)
 	})
+}
+
+// RenewAll checks all logins now.
+func (r Renewer) RenewAll(ctx context.Context) error {
+	return noderpc.Fanout[*state.RegistryLogin]{Nodes: slices.Collect(r.Store.View().RegistryLogins())}.Run(ctx, r.renew)
 }
 
 func periodOf(login *state.RegistryLogin) time.Duration {
