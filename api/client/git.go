@@ -61,6 +61,11 @@ func (c *Client) GitSourceHeartbeat(ctx context.Context, stack string, polledAt 
 	return get[gitspec.Source](ctx, c, gitSourcePath(stack)+params{"polled": polledAt.UTC().Format(time.RFC3339)}.encode())
 }
 
+// AwaitGitSync is GitSourceHeartbeat, but responds only when a sync is requested, or after gitspec.SyncWait. An older leader does not wait.
+func (c *Client) AwaitGitSync(ctx context.Context, stack string, polledAt time.Time) (gitspec.Source, error) {
+	return get[gitspec.Source](ctx, c, gitSourcePath(stack)+params{"polled": polledAt.UTC().Format(time.RFC3339), "wait": "true"}.encode())
+}
+
 // ReportOnGitSource is for the task of a source.
 func (c *Client) ReportOnGitSource(ctx context.Context, stack string, report gitspec.Report) error {
 	return c.call(ctx, http.MethodPost, gitSourcePath(stack)+"/report", nil, report, nil)

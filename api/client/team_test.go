@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"time"
 
 	"shoal/api/access"
 	"shoal/api/client"
@@ -29,20 +30,21 @@ func teamRequests(ctx context.Context, c *client.Client) map[string]error {
 		"POST /shoal/v1/providers/id/rules?before=2": errOf(c.AddRule(ctx, "id", access.Rule{}, "2")),
 		"DELETE /shoal/v1/providers/id/rules/2":      c.RemoveRule(ctx, "id", "2"),
 
-		"GET /shoal/v1/git-sources?stack=shop":    errOf(c.ListGitSources(ctx, "shop")),
-		"POST /shoal/v1/git-sources":              c.CreateGitSource(ctx, gitspec.Create{}),
-		"GET /shoal/v1/git-sources/shop":          errOf(c.InspectGitSource(ctx, "shop")),
-		"DELETE /shoal/v1/git-sources/shop":       c.RemoveGitSource(ctx, "shop"),
-		"POST /shoal/v1/git-sources/shop/rebuild": c.RebuildGitSource(ctx, "shop"),
-		"GET /shoal/v1/image-tags?stack=shop":     errOf(c.ListImageTags(ctx, "shop")),
-		"GET /shoal/v1/registries?check=true":     errOf(c.CheckRegistryLogins(ctx)),
-		"GET /shoal/v1/registries":                errOf(c.ListRegistryLogins(ctx)),
-		"POST /shoal/v1/registries/ghcr.io":       errOf(c.PutRegistryLogin(ctx, imagespec.LoginRequest{LoginSpec: imagespec.LoginSpec{Registry: "ghcr.io"}})),
-		"DELETE /shoal/v1/registries/ghcr.io":     c.RemoveRegistryLogin(ctx, "ghcr.io"),
-		"POST /shoal/v1/images/build":             errOf(c.BuildImage(ctx, imagespec.BuildRequest{}, nil, func(imagespec.BuildEvent) {})),
-		"POST /shoal/v1/git-sources/shop/sync":    c.SyncGitSource(ctx, "shop"),
-		"POST /shoal/v1/git-sources/shop/pause":   c.PauseGitSource(ctx, "shop"),
-		"POST /shoal/v1/git-sources/shop/resume":  c.ResumeGitSource(ctx, "shop"),
-		"POST /shoal/v1/git-sources/shop/report":  c.ReportOnGitSource(ctx, "shop", gitspec.Report{}),
+		"GET /shoal/v1/git-sources?stack=shop":                                     errOf(c.ListGitSources(ctx, "shop")),
+		"POST /shoal/v1/git-sources":                                               c.CreateGitSource(ctx, gitspec.Create{}),
+		"GET /shoal/v1/git-sources/shop":                                           errOf(c.InspectGitSource(ctx, "shop")),
+		"DELETE /shoal/v1/git-sources/shop":                                        c.RemoveGitSource(ctx, "shop"),
+		"POST /shoal/v1/git-sources/shop/rebuild":                                  c.RebuildGitSource(ctx, "shop"),
+		"GET /shoal/v1/image-tags?stack=shop":                                      errOf(c.ListImageTags(ctx, "shop")),
+		"GET /shoal/v1/registries?check=true":                                      errOf(c.CheckRegistryLogins(ctx)),
+		"GET /shoal/v1/git-sources/shop?polled=0001-01-01T00%3A00%3A00Z&wait=true": errOf(c.AwaitGitSync(ctx, "shop", time.Time{})),
+		"GET /shoal/v1/registries":                                                 errOf(c.ListRegistryLogins(ctx)),
+		"POST /shoal/v1/registries/ghcr.io":                                        errOf(c.PutRegistryLogin(ctx, imagespec.LoginRequest{LoginSpec: imagespec.LoginSpec{Registry: "ghcr.io"}})),
+		"DELETE /shoal/v1/registries/ghcr.io":                                      c.RemoveRegistryLogin(ctx, "ghcr.io"),
+		"POST /shoal/v1/images/build":                                              errOf(c.BuildImage(ctx, imagespec.BuildRequest{}, nil, func(imagespec.BuildEvent) {})),
+		"POST /shoal/v1/git-sources/shop/sync":                                     c.SyncGitSource(ctx, "shop"),
+		"POST /shoal/v1/git-sources/shop/pause":                                    c.PauseGitSource(ctx, "shop"),
+		"POST /shoal/v1/git-sources/shop/resume":                                   c.ResumeGitSource(ctx, "shop"),
+		"POST /shoal/v1/git-sources/shop/report":                                   c.ReportOnGitSource(ctx, "shop", gitspec.Report{}),
 	}
 }

@@ -1,5 +1,10 @@
 package gitspec
 
+import "time"
+
+// SyncWait is how long the leader holds the request of an idle task, to tell it of a sync at once.
+const SyncWait = 2 * time.Second
+
 // What the managers give to the task of a source. Its program is that of its node, which may be of another version.
 const (
 	// Socket leads to the API of the task's node, which mounts it. Requests need a token.

@@ -16,6 +16,7 @@ func gitOperations() map[string]operation {
 		"POST /git-sources": {id: "GitSourceCreate", summary: "Keep a stack at a branch", in: gitspec.Create{}, status: http.StatusCreated},
 		"GET /git-sources/{name}": {id: "GitSourceInspect", summary: "Inspect the Git source of a stack", out: gitspec.Source{}, params: params{
 			query("polled", openapi3.NewDateTimeSchema(), "The time of the last poll. Only the task of the source sends it."),
+			query("wait", openapi3.NewBoolSchema(), "Respond when a sync is requested, or after 2 seconds."),
 		}},
 		"POST /git-sources/{name}":         {id: "GitSourceUpdate", summary: "Change a Git source", in: gitspec.Update{}, out: gitspec.Source{}},
 		"DELETE /git-sources/{name}":       {id: "GitSourceDelete", summary: "Remove a Git source, and keep its stack"},

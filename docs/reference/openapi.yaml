@@ -7426,6 +7426,11 @@ paths:
           schema:
             format: date-time
             type: string
+        - description: Respond when a sync is requested, or after 2 seconds.
+          in: query
+          name: wait
+          schema:
+            type: boolean
       responses:
         "200":
           content:

@@ -260,7 +260,7 @@ func (s *builderSite) loseBuilder(t *testing.T) {
 
 // BenchmarkGitSync deploys one changed line from a Git source, and with shoal deploy. Both build on the same node.
 func BenchmarkGitSync(b *testing.B) {
-	s := newBuilderSite(b, harness.FormSite(b, 2, 1))
+	s := newBuilderSite(b, harness.FormSite(b, 2, 1, lab.HostConfig{Engine: "newest"}, lab.HostConfig{Engine: "newest"}))
 	s.repo.Push(b, "defaults", "sed -i /monitor/d compose.yaml")
 	s.admin.Expect(b, "shoal git add --interval 1h --grant build "+s.source+" && cd work && shoal deploy direct", 0)
 	way := func(name, command string) harness.Way {

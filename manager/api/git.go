@@ -1,12 +1,14 @@
 package api
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"time"
 
 	"shoal/api/gitspec"
 	"shoal/internal/apierr"
+	"shoal/internal/backoff"
 	"shoal/internal/pki"
 	"shoal/manager/authz"
 	"shoal/manager/internal/controllers/gitsource"
@@ -18,7 +20,7 @@ func (a *API) addGitRoutes(add func(method, pattern string, h handler)) {
 	const path = gitspec.Path + "/{name}"
 	add("GET", gitspec.Path, reader(a, a.listGitSources))
 	add("POST", gitspec.Path, withBody(a.createGitSource))
-	add("GET", path, objectReader(a, gitsource.Find, a.inspectGitSource))
+	add("GET", path, a.afterSyncRequest(objectReader(a, gitsource.Find, a.inspectGitSource)))
 	add("POST", path, withBody(a.updateGitSource))
 	add("DELETE", path, a.changer(gitsource.PlanRemoval))
 	add("POST", path+"/sync", a.changer(gitsource.PlanSync))
@@ -26,6 +28,26 @@ func (a *API) addGitRoutes(add func(method, pattern string, h handler)) {
 	add("POST", path+"/pause", a.changer(gitsource.PlanPause))
 	add("POST", path+"/resume", a.changer(gitsource.PlanResume))
 	add("POST", path+"/report", withBody(a.reportOnGitSource))
+}
+
+// afterSyncRequest delays a request with the parameter wait.
+func (a *API) afterSyncRequest(next handler) handler {
+	const pace = 100 * time.Millisecond // bounds the work of idle sources in a busy cluster
+	return func(w http.ResponseWriter, r *http.Request) error {
+		waits, err := boolParam(r, "wait")
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), gitspec.SyncWait)
+		defer cancel()
+		for waits {
+			changed := a.config.Store.Changed()
+			s := a.config.Store.View().GitSource(pathRef(r))
+			isIdle := s != nil && s.Status.SyncsRequested == s.Status.SyncsDone
+			waits = isIdle && backoff.Pause(ctx, pace) == nil && backoff.Until(ctx, changed, time.Time{}) == nil
+		}
+		return next(w, r)
+	}
 }
 
 func (a *API) inspectGitSource(r *http.Request, v *state.View, s *state.GitSource) (gitspec.Source, error) {

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// statusEvery is how soon a task learns of a request to sync.
-	statusEvery = 2 * time.Second
+	// statusEvery is how often a task asks for its source.
+	statusEvery = gitspec.SyncWait
 	// retryEvery is how often a commit is tried again that the cluster has not accepted. A secret may have been missing.
 	retryEvery = 5 * time.Minute
 	// pollTimeout is above the times for listing, fetching and sending a commit with its dependencies.
@@ -53,6 +53,7 @@ func Watch(ctx context.Context, t Task, process PollProcess) error {
 	t.logf("watching the Git source of stack %s with shoal %s", t.Stack, t.Version)
 	var checkedAt time.Time
 	for ctx.Err() == nil {
+		began := time.Now()
 		w.logChange(w.step(ctx))
 		if time.Since(checkedAt) > callTimeout {
 			checkedAt = time.Now()
@@ -64,7 +65,7 @@ func Watch(ctx context.Context, t Task, process PollProcess) error {
 				return fmt.Errorf("the daemon of this node has not responded for %s: exiting to get a new socket", reconnectTime)
 			}
 		}
-		_ = backoff.Pause(ctx, statusEvery) // the loop checks ctx
+		_ = backoff.Pause(ctx, max(statusEvery-time.Since(began), 0)) // the loop checks ctx
 	}
 	return nil
 }
@@ -98,8 +99,18 @@ func (w *watcher) logChange(err error) {
 	w.lastError = text
 }
 
+// awaitSource returns at once if a poll is due.
+func (w *watcher) awaitSource(ctx context.Context) (gitspec.Source, error) {
+	if !time.Now().Before(w.dueAt) {
+		return w.readSource(ctx, w.api, w.polledAt)
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return w.api.AwaitGitSync(ctx, w.Stack, w.polledAt)
+}
+
 func (w *watcher) step(ctx context.Context) error {
-	source, err := w.readSource(ctx, w.api, w.polledAt)
+	source, err := w.awaitSource(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot read the source from the managers: %w", err)
 	}
