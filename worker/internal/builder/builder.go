@@ -12,6 +12,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/containerd/errdefs"
+
 	"shoal/api/imagespec"
 	"shoal/internal/apierr"
 	"shoal/internal/imagebuild"
@@ -67,10 +69,17 @@ func (b *Builder) Serve(w http.ResponseWriter, r *http.Request) error {
 		send(imagespec.BuildEvent{Result: &result})
 	case hasFailed:
 		send(imagespec.BuildEvent{Failure: failure})
+	case isRefusal(err):
+		send(imagespec.BuildEvent{Failure: &imagespec.BuildFailure{Message: err.Error()}})
 	default: // as when the engine restarts; without a last event, the client tries again
 		step("interrupted: " + err.Error())
 	}
 	return nil
+}
+
+// isRefusal reports whether the engine or the guard has responded, so that another attempt would only hide the cause.
+func isRefusal(err error) bool {
+	return errdefs.IsFailedPrecondition(err) || errdefs.IsInvalidArgument(err) || errdefs.IsNotFound(err) || errdefs.IsInternal(err)
 }
 
 func (b *Builder) receive(ctx context.Context, request imagespec.BuildRequest, body io.Reader) (*imagebuild.Archive, error) {
