@@ -64,7 +64,8 @@ func (c cloud) stuckAttachment(t *testing.T) {
 	c.run(t, "shoal volume create --class cloud --size 320M queued && shoal volume create --class cloud --size 320M unrelated")
 	c.mount(t, "queued", "--detach --constraint node.hostname==h1")
 	c.mount(t, "unrelated", "--constraint node.hostname==h2")
-	harness.AwaitOutput(t, c.Host(1), "why queued", "also waits for stuck (attaching)")
+	// The list may begin with a disk of an earlier scenario, whose detachment waits too.
+	harness.AwaitOutput(t, c.Host(1), "why queued", "also waits for ", "stuck (attaching)")
 	if why := c.run(t, "shoal why stuck"); strings.Contains(why, "not responded") {
 		t.Errorf("the other node has waited for the deadline of the stuck call:\n%s", why)
 	}
