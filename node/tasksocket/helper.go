@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/backoff"
 	"shoal/internal/helperproc"
+	"shoal/internal/removal"
 )
 
 // The helper process keeps the listening sockets open, so that the kernel queues
@@ -23,8 +24,7 @@ import (
 const (
 	helperCommand = "internal-socket-helper"
 	helperSocket  = heldDir + "/helper"
-	helperPoll    = 500 * time.Millisecond // how often it checks that it is still needed
-	helperTimeout = 5 * time.Second        // for sending the descriptors
+	helperTimeout = 5 * time.Second // for sending the descriptors
 )
 
 // RunHelper runs the helper process if args name it, and reports whether they do.
@@ -39,23 +39,12 @@ func RunHelper(args []string) (isHelper bool, err error) {
 	if !ok {
 		return true, errors.Join(errors.New("only the daemon can start the socket helper"), err)
 	}
-	own, err := os.Stat(filepath.Join(dir, helperSocket))
-	if err != nil {
-		return true, err
+	exit := make(chan error)
+	go func() { exit <- handOver(control, dir) }() // these goroutines end with the process
+	for _, path := range []string{filepath.Join(dir, helperSocket), helperDir} {
+		go func() { exit <- removal.Wait(context.Background(), path) }()
 	}
-	failed := make(chan error, 1)
-	go func() { failed <- handOver(control, dir) }() // ends with the process
-	for {
-		select {
-		case err := <-failed:
-			return true, err
-		case <-time.After(helperPoll):
-		}
-		current, socketErr := os.Stat(filepath.Join(dir, helperSocket))
-		if _, err := os.Stat(helperDir); err != nil || socketErr != nil || !os.SameFile(own, current) {
-			return true, nil
-		}
-	}
+	return true, <-exit
 }
 
 // handOver sends the inherited sockets to each daemon that connects.
