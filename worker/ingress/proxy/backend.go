@@ -51,7 +51,7 @@ type backend struct {
 	distance     assignment.Distance
 
 	mu         sync.Mutex
-	transports map[transportKey]*http.Transport
+	transports map[transportKey]*transport
 }
 
 type transportKey struct {
@@ -63,7 +63,7 @@ type transportKey struct {
 func newBackend(task Task, source netip.Addr) *backend {
 	b := &backend{
 		id: task.ID, cookie: opaque(task.ID), addr: task.Addr, source: source, addedAt: time.Now(),
-		ejectedUntil: map[uint16]time.Time{}, transports: map[transportKey]*http.Transport{},
+		ejectedUntil: map[uint16]time.Time{}, transports: map[transportKey]*transport{},
 	}
 	b.lifetime, b.cancel = context.WithCancel(context.Background())
 	return b
@@ -82,7 +82,7 @@ func (b *backend) latency(sentAt time.Time) time.Duration {
 	return time.Since(sentAt)
 }
 
-func (b *backend) transport(key transportKey) *http.Transport {
+func (b *backend) transport(key transportKey) *transport {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if t := b.transports[key]; t != nil {
@@ -102,15 +102,16 @@ func (b *backend) transport(key transportKey) *http.Transport {
 	t.Protocols.SetHTTP1(key.protocol != ingress.H2C || key.upgrade)
 	t.Protocols.SetHTTP2(key.protocol == ingress.HTTPS && !key.upgrade)
 	t.Protocols.SetUnencryptedHTTP2(key.protocol == ingress.H2C && !key.upgrade)
-	b.transports[key] = t
-	return t
+	isPlainHTTP1 := key.protocol != ingress.H2C && key.protocol != ingress.HTTPS && !key.upgrade
+	b.transports[key] = &transport{Transport: t, task: b, isPlainHTTP1: isPlainHTTP1, pools: map[string]*connPool{}}
+	return b.transports[key]
 }
 
 func (b *backend) closeIdle() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, t := range b.transports {
-		t.CloseIdleConnections()
+		t.closeIdle()
 	}
 }
 
