@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"shoal/internal/backoff"
 )
 
 const (
@@ -40,12 +38,13 @@ type health struct {
 	mu          sync.Mutex
 	confirmedAt time.Time
 	isConnected bool
-	isolated    bool // the result of the last probes
+	isolated    bool        // the result of the last probes
+	probeDue    *time.Timer // never fires while the table is current
 }
 
 func (h *health) freshnessLocked(now time.Time) freshness {
 	switch {
-	case now.Sub(h.confirmedAt) > daemonTimeout:
+	case now.Sub(h.confirmedAt) >= daemonTimeout:
 		return noDaemon
 	case !h.isConnected:
 		return disconnected
@@ -58,10 +57,15 @@ func (h *health) freshnessLocked(now time.Time) freshness {
 func (p *Proxy) Confirm(isConnected bool) {
 	p.health.mu.Lock()
 	defer p.health.mu.Unlock()
+	wasConnected := p.health.isConnected
 	p.health.confirmedAt = time.Now()
 	p.health.isConnected = isConnected
-	if isConnected {
+	switch {
+	case isConnected:
 		p.health.isolated = false
+		p.health.probeDue.Reset(daemonTimeout)
+	case wasConnected:
+		p.health.probeDue.Reset(0)
 	}
 }
 
@@ -75,10 +79,25 @@ func (p *Proxy) Isolated() bool {
 	return p.health.isolated
 }
 
-// ProbeTasks keeps Isolated up to date until ctx ends. It opens no connection while the daemon confirms the table.
+// ProbeTasks keeps Isolated up to date until ctx ends. It sleeps while the daemon confirms the table.
 func (p *Proxy) ProbeTasks(ctx context.Context) {
-	for backoff.Pause(ctx, probeInterval) == nil {
-		p.probe(ctx, time.Now())
+	p.health.whileOutdated(ctx, func() { p.probe(ctx, time.Now()) })
+}
+
+// whileOutdated calls probe as soon as the table is not current, and then at intervals, until ctx ends.
+func (h *health) whileOutdated(ctx context.Context, probe func()) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-h.probeDue.C:
+		}
+		probe()
+		h.mu.Lock()
+		if h.freshnessLocked(time.Now()) != current {
+			h.probeDue.Reset(probeInterval)
+		}
+		h.mu.Unlock()
 	}
 }
 

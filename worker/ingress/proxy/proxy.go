@@ -73,6 +73,7 @@ func New(cfg Config) *Proxy {
 	p := &Proxy{wake: cfg.Wake, clients: newClients(), passwords: newPasswordChecker(), journal: newJournal()}
 	p.spool.tempFile = cfg.TempFile
 	p.spool.diskByOwner = map[string]int64{}
+	p.health.probeDue = time.NewTimer(probeInterval)
 	p.anonymous = sync.OnceValues(selfSigned)
 	if cfg.AccessLog != nil {
 		p.accessLog = slog.New(slog.NewJSONHandler(cfg.AccessLog, nil))
