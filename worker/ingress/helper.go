@@ -12,8 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"shoal/internal/backoff"
 	"shoal/internal/helperproc"
 	"shoal/internal/wakeup"
@@ -22,7 +20,7 @@ import (
 
 const (
 	helperCommand = "internal-ingress"
-	removalPoll   = 500 * time.Millisecond
+	acceptRetry   = 500 * time.Millisecond
 	// waitingInterval limits how often requests for sleeping services interrupt the daemon.
 	waitingInterval = 50 * time.Millisecond
 )
@@ -77,13 +75,11 @@ func (h *helper) run(a arguments) error {
 	if err != nil {
 		return err
 	}
-	for _, path := range []string{a.Socket, a.StateDir} {
-		fd, err := unix.Open(path, unix.O_PATH, 0) // only root can look up the path
-		if err != nil {
-			return fmt.Errorf("open %s: %w", path, err)
-		}
-		go func() { h.exit <- awaitRemoval(fd) }()
+	removal, err := watchRemoval(a.Socket, a.StateDir) // only root can look up the paths
+	if err != nil {
+		return err
 	}
+	go func() { h.exit <- removal.wait() }()
 	if err := helperproc.DropPrivileges(); err != nil {
 		return err
 	}
@@ -115,20 +111,11 @@ func (h *helper) inheritListeners() (err error) {
 	return nil
 }
 
-func awaitRemoval(fd int) error {
-	for tick := time.Tick(removalPoll); ; <-tick {
-		var stat unix.Stat_t
-		if err := unix.Fstat(fd, &stat); err != nil || stat.Nlink == 0 {
-			return err
-		}
-	}
-}
-
 func (h *helper) serveDaemons(control *net.UnixListener) {
 	for {
 		conn, err := control.AcceptUnix()
 		if err != nil { // out of descriptors, which is no reason to stop serving
-			<-time.After(removalPoll)
+			<-time.After(acceptRetry)
 			continue
 		}
 		_ = h.serveDaemon(conn) // the daemon has stopped
