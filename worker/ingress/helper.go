@@ -46,6 +46,7 @@ func RunHelper(args []string) (isHelper bool, err error) {
 	if err := json.Unmarshal([]byte(args[1]), &a); err != nil {
 		return true, fmt.Errorf("only the daemon can start the ingress proxy: %w", err)
 	}
+	proxy.TuneProcess()
 	// The proxy must also start on a full disk, so it runs without a log that it cannot open.
 	own, err := openLog(filepath.Join(a.StateDir, processLog), maxProcessLog)
 	if err == nil {

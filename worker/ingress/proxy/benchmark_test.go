@@ -75,6 +75,7 @@ func TestMain(m *testing.M) {
 	}
 	var routes, plain, secure, port int
 	must(fmt.Sscan(os.Args[2]+" "+string(must(os.ReadFile("config"))), &routes, &plain, &secure, &port))
+	TuneProcess() // as the helper process does
 	p := New(Config{})
 	tab := largeTable(routes, port, must(os.ReadFile("cert.pem")))
 	compressing := service("compressing", port, "h0.test/compressed,compress")
