@@ -221,6 +221,7 @@ func TestWithdrawnTaskKeepsNoInlineConnection(t *testing.T) {
 	s := newScriptedTask(t, "h")
 	result := s.get()
 	busy := s.accept()
+	must(busy.reader.Peek(1)) // or the request could take the next connection
 	idle := s.idleConn()
 	withdrawn := service("web", portOf(s.listener), "h")
 	withdrawn.Tasks[0].Serving = false
