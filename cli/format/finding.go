@@ -35,8 +35,15 @@ func WriteFindings(out io.Writer, found []api.Finding) error {
 	return nil
 }
 
+// maxListedNodes is the largest cluster whose nodes and pairs fit on a screen.
+const maxListedNodes = 4
+
 // WriteDiagnosis prints how the whole cluster is.
 func WriteDiagnosis(out io.Writer, d api.Diagnosis) error {
+	if len(d.Nodes) > maxListedNodes {
+		writeDiagnosisSummary(out, d)
+		return WriteNodeFindings(out, d)
+	}
 	tw := table(out)
 	fmt.Fprintln(tw, "NODE\tCHECKS\tCOMPARED\tDIFFERED\tCLOCK")
 	for _, n := range d.Nodes {
@@ -80,26 +87,6 @@ func WriteNodeFindings(out io.Writer, d api.Diagnosis) error {
 	}
 	writeRemedies(out, remedies)
 	return nil
-}
-
-// groupFindings merges identical findings of several nodes into one.
-func groupFindings(d api.Diagnosis) (grouped []api.NodeFinding) {
-	nodes := map[api.Finding][]string{}
-	for _, f := range d.Findings {
-		if nodes[f.Finding] == nil {
-			grouped = append(grouped, f)
-		}
-		nodes[f.Finding] = append(nodes[f.Finding], f.Node)
-	}
-	const shown = 3
-	for i, f := range grouped {
-		names := nodes[f.Finding]
-		grouped[i].Node = strings.Join(names[:min(len(names), shown)], ",")
-		if len(names) > shown {
-			grouped[i].Node += fmt.Sprintf(" and %d more", len(names)-shown)
-		}
-	}
-	return grouped
 }
 
 func writePairs(out io.Writer, pairs []api.Pair) error {

@@ -24,9 +24,6 @@ import (
 )
 
 const (
-	// atOnce is how many nodes are asked at a time: all of them in any cluster that
-	// we know, for nodes answer each other's probes only while they are asked.
-	atOnce = 1000
 	// patience is what one node gets for its answer.
 	patience = 5*time.Second + noderpc.CallTime
 	// window is how long nodes probe each other: the last one must have been asked
@@ -43,14 +40,30 @@ func Examine(ctx context.Context, v *state.View, client *http.Client) (check.Dia
 		return check.Diagnosis{}, fmt.Errorf("cluster state is not loaded yet: %w", errdefs.ErrUnavailable)
 	}
 	asked := nodes(v)
-	defer startProbes(ctx, v, client, asked)()
-	forEach(ctx, asked, func(a *check.Asked) { ask(ctx, client, request(v, asked, a.Peer), a) })
-	if err := ctx.Err(); err != nil {
+	groups := groupsOf(v, asked)
+	rounds := noderpc.Fanout[[]check.Asked]{Nodes: groups, AtOnce: divideUp(len(groups), maxRounds)}
+	err := rounds.Run(ctx, func(ctx context.Context, group []check.Asked) error { return examineGroup(ctx, v, client, group) })
+	if err != nil {
 		return check.Diagnosis{}, err
 	}
+	slices.SortFunc(asked, func(a, b check.Asked) int { return strings.Compare(a.NodeID, b.NodeID) })
 	diagnosis := check.Merge(asked)
+	if len(groups) > 1 {
+		diagnosis.Findings = append(brokenPaths(v), diagnosis.Findings...)
+	}
 	diagnosis.Findings = append(diagnosis.Findings, equalHostnames(v)...)
 	return diagnosis, nil
+}
+
+// examineGroup asks its nodes at once, because they answer each other's probes only while they are asked.
+func examineGroup(ctx context.Context, v *state.View, client *http.Client, group []check.Asked) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	defer startProbes(ctx, v, client, group)()
+	peers := peersOf(v, group)
+	forEach(ctx, group, func(a *check.Asked) { ask(ctx, client, request(v, peers, a.Peer), a) })
+	return ctx.Err()
 }
 
 // equalHostnames returns a warning for each hostname that several nodes have.
@@ -74,7 +87,7 @@ func equalHostnames(v *state.View) (found []check.NodeFinding) {
 
 // forEach includes the nodes that are down, because they may only lack a session.
 func forEach(ctx context.Context, asked []check.Asked, f func(*check.Asked)) {
-	all := noderpc.Fanout[*check.Asked]{AtOnce: atOnce}
+	all := noderpc.Fanout[*check.Asked]{}
 	for i := range asked {
 		all.Nodes = append(all.Nodes, &asked[i])
 	}
@@ -99,12 +112,12 @@ func nodes(v *state.View) (asked []check.Asked) {
 }
 
 // request is what node self is asked for.
-func request(v *state.View, asked []check.Asked, self check.Peer) check.Request {
+func request(v *state.View, peers []check.Peer, self check.Peer) check.Request {
 	cluster := v.Cluster()
 	r := check.Request{Self: self, Pool: cluster.MeshPool, Port: cluster.VXLANPort(), Window: window}
-	for i := range asked {
-		if asked[i].NodeID != self.NodeID {
-			r.Peers = append(r.Peers, asked[i].Peer)
+	for _, peer := range peers {
+		if peer.NodeID != self.NodeID {
+			r.Peers = append(r.Peers, peer)
 		}
 	}
 	if cluster.MeshPool.IsValid() {

@@ -9,8 +9,11 @@ import (
 	"time"
 )
 
-// smallPing is a packet size that every path carries.
-const smallPing = 100
+const (
+	// smallPing is a packet size that every path carries.
+	smallPing = 100
+	slowReply = 20 * time.Millisecond
+)
 
 // pinger measures one link. A packet carries the time at which it was sent, so a late reply still counts.
 type pinger struct {
@@ -35,7 +38,11 @@ func ping(ctx context.Context, conn net.Conn, headers, largest int) MeshLink {
 	return p.link
 }
 
-func (p *pinger) done() bool { return p.link.MTU == p.largest || p.fullRounds >= tries }
+// done repeats a slow measurement, because a busy host may only have been late.
+func (p *pinger) done() bool {
+	isConclusive := p.link.MTU == p.largest && p.link.RTT < slowReply
+	return isConclusive || p.fullRounds >= tries
+}
 
 // sendRound sends the small packet last: if it alone returns, the others were dropped, not delayed.
 func (p *pinger) sendRound() {
@@ -72,6 +79,7 @@ func (p *pinger) receive() {
 		if p.link.RTT == 0 {
 			p.link.RTT, p.firstReply = now-sent, now
 		}
+		p.link.RTT = min(p.link.RTT, now-sent)
 		size := n + p.headers
 		p.link.MTU = max(p.link.MTU, size)
 		if size == smallPing && sent > p.firstReply {

@@ -97,7 +97,7 @@ func brokenPath(v *state.View, n *state.Node, paths []silence) condition {
 		key: "path/" + n.ID, object: object, grace: nodeGraceFor(n, pathGrace),
 		summary: fmt.Sprintf("container traffic between node %s and %s is lost", object.Name, list(others)),
 		cause:   "probes on port " + list(ports) + " do not arrive",
-		fix:     fmt.Sprintf(`allow port %s between the nodes, in firewalls and security groups; "shoal doctor" tests each path`, list(ports)),
+		fix:     fmt.Sprintf(`allow port %s between the nodes, in firewalls and security groups; "shoal doctor" tests the paths`, list(ports)),
 	}
 	carriesTraffic := func(s silence) bool { return !s.inTunnel || cluster.Transport.Step >= assignment.EncryptSend }
 	losesAll := func(s silence) bool { return !s.onlyLarge }
@@ -145,7 +145,7 @@ func clearText(f facts) []condition {
 		fix:     "shoal update --encrypt all",
 	}
 	if transport.Encrypt {
-		c.fix = `the switch waits until the tunnel works between all nodes; "shoal doctor" tests each path`
+		c.fix = `the switch waits until the tunnel works between all nodes; "shoal doctor" tests the paths`
 	}
 	return []condition{c}
 }

@@ -1,0 +1,93 @@
+package doctor
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/api/notify"
+	"shoal/overlay/check"
+	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
+)
+
+// countedNodes takes a second for each request, and records how many were in progress at once.
+type countedNodes struct {
+	nodesAt
+
+	counting     sync.Mutex
+	active, peak int
+}
+
+func (c *countedNodes) RoundTrip(r *http.Request) (*http.Response, error) {
+	c.add(1)
+	defer c.add(-1)
+	time.Sleep(time.Second)
+	return c.nodesAt.RoundTrip(r)
+}
+
+func (c *countedNodes) add(n int) {
+	c.counting.Lock()
+	defer c.counting.Unlock()
+	c.active += n
+	c.peak = max(c.peak, c.active)
+}
+
+// largeCluster returns healthy nodes, of which the last three are managers.
+func largeCluster(size int, more ...state.Object) (*state.View, *countedNodes) {
+	nodes := &countedNodes{nodesAt: nodesAt{asked: map[string]check.Request{}, answers: map[string]func(check.Request) (int, any){}}}
+	objects := append(more, cluster())
+	for i := range size {
+		n := node(fmt.Sprintf("n%04d", i), fmt.Sprintf("10.0.%d.%d:2377", i/256, i%256), "")
+		n.Role = swarm.NodeRoleWorker
+		if i >= size-3 {
+			n.Role = swarm.NodeRoleManager
+		}
+		nodes.answers[n.Addr] = well(n.ID)
+		objects = append(objects, n)
+	}
+	return statetest.View(objects...), nodes
+}
+
+func TestLoadDoesNotGrowWithTheCluster(t *testing.T) {
+	for size, wantAtOnce := range map[int]int{8: 8, 9: 5, 50: 8, 1000: 128} {
+		synctest.Test(t, func(t *testing.T) {
+			v, nodes := largeCluster(size)
+			began := time.Now()
+			d, err := Examine(t.Context(), v, &http.Client{Transport: nodes})
+			if err != nil || d.Bad() || len(d.Nodes) != size {
+				t.Fatalf("%d nodes: got %d, bad: %t, error: %v", size, len(d.Nodes), d.Bad(), err)
+			}
+			if took := time.Since(began); nodes.peak != wantAtOnce || took > 2*maxRounds*time.Second {
+				t.Errorf("%d nodes: %d were asked at once, want %d; it took %s", size, nodes.peak, wantAtOnce, took)
+			}
+			for _, request := range nodes.asked {
+				managers := slices.DeleteFunc(append(request.Peers, request.Self), func(p check.Peer) bool { return !isManager(v, p.NodeID) })
+				if peers := len(request.Peers); len(managers) != 3 || peers < 4 || peers >= maxGroup+3 {
+					t.Fatalf("%d nodes: %s tests %d peers, with %d managers", size, request.Self.NodeID, peers, len(managers))
+				}
+			}
+		})
+	}
+}
+
+func TestPathsBetweenGroupsAreReported(t *testing.T) {
+	problem := &state.Problem{Problem: api.Problem{ID: "p", Kind: notify.PathBroken, Object: api.ProblemObject{Name: "host-n0001"}}}
+	// In a single group, the fresh test of that path counts.
+	for size, wantBad := range map[int]bool{maxGroup: false, maxGroup + 1: true} {
+		synctest.Test(t, func(t *testing.T) {
+			v, nodes := largeCluster(size, problem)
+			d, err := Examine(t.Context(), v, &http.Client{Transport: nodes})
+			if err != nil || d.Bad() != wantBad {
+				t.Errorf("%d nodes: got %+v, %v", size, d.Findings, err)
+			}
+		})
+	}
+}
