@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptrace"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +26,10 @@ const (
 	leaderWait = 10 * time.Second
 	maxHead    = 4 << 20
 )
+
+// longAttempt is the duration from which a request was being served rather than waiting for a leader.
+// If it loses its leader then, it gets the whole wait again, once.
+const longAttempt = leaderWait / 2
 
 // RetryHeader marks a 503 which says that this manager does not lead. Its value
 // is notDone if nothing of the request was carried out; else it may have been.
@@ -80,12 +85,17 @@ func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	deadline := time.NewTimer(leaderWait)
 	defer deadline.Stop()
+	restartWait := sync.OnceFunc(func() { deadline.Reset(leaderWait) })
 	unknown := false // an earlier try may have been carried out, or may still be
 	for {
 		leader, addr, changed := f.leader.Leader()
 		if leader != "" {
 			out := &attempt{w: w, header: http.Header{}}
+			began := time.Now()
 			f.try(out, r, body, leader, addr, changed)
+			if time.Since(began) > longAttempt {
+				restartWait()
+			}
 			if out.refused {
 				giveUp(w, r, unknown, http.StatusServiceUnavailable, wire.ErrNotManager)
 			}

@@ -352,3 +352,16 @@ func TestForwardAsksAgainForAnAnswerThatBreaksOff(t *testing.T) {
 		t.Errorf("%d %s, want the next leader's answer", got.Code, got.Body)
 	}
 }
+
+func TestLongRequestWaitsForTheNextLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCouncil("m2")
+		slow := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+		f := newForwarder(c, others{"m2": slow, "m3": echo("m3")}, nil)
+		time.AfterFunc(2*leaderWait, func() { c.elect("") })
+		time.AfterFunc(2*leaderWait+time.Second, func() { c.elect("m3") })
+		if got := send(f, "GET", "/doctor", ""); got.Code != http.StatusCreated {
+			t.Errorf("got %d %s, want the response of the next leader", got.Code, got.Body)
+		}
+	})
+}
