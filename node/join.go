@@ -144,6 +144,7 @@ func (n *Node) join(ctx context.Context, request swarm.JoinRequest, warn func([]
 	defer cancel()
 	r, err := e.Join(asking, request, token)
 	if err != nil {
+		n.log.Warn("failed to join the cluster", "error", err) // a script may not keep the response
 		return errors.Join(err, n.cfg.dir().Wipe())
 	}
 	m := newMember(n, r, nil)

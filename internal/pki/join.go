@@ -6,8 +6,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
+	"syscall"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -18,6 +20,9 @@ import (
 // maxHops is how often a join follows a manager's word to the leader before
 // it starts again at the address the user gave.
 const maxHops = 3
+
+// slowHandshake separates a busy manager that gives a handshake up from a program that refuses it.
+const slowHandshake = time.Second
 
 // FetchJoin asks the manager at addr to let this node in. The token is sent
 // only to a manager that shows the root certificate named in it. A manager
@@ -76,7 +81,12 @@ func knock[T any](ctx context.Context, addr, path string, verify func(tls.Connec
 		InsecureSkipVerify: true, // host names mean nothing here: verify decides
 		VerifyConnection:   verify,
 	}}
+	began := time.Now()
 	conn, err := DialTLS(ctx, &dialer, addr)
+	isCut := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	if isCut && time.Since(began) > slowHandshake {
+		return nil, fmt.Errorf("the handshake took too long: %w: %w", err, errdefs.ErrUnavailable)
+	}
 	if err != nil {
 		return nil, err
 	}

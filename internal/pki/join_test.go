@@ -234,3 +234,33 @@ func TestFetchJoinBoundsTheAnswer(t *testing.T) {
 		t.Errorf("err %v, want out of range", err)
 	}
 }
+
+// busyDialer's first connection is closed by the other end after a delay.
+type busyDialer struct {
+	delay time.Duration
+	dials atomic.Int32
+}
+
+func (d *busyDialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	if d.dials.Add(1) > 1 {
+		return new(net.Dialer).DialContext(ctx, network, addr)
+	}
+	client, server := net.Pipe()
+	time.AfterFunc(d.delay, func() {
+		_, _ = server.Read(make([]byte, 1<<16)) // the client's hello
+		server.Close()
+	})
+	return client, nil
+}
+
+func TestFetchJoinRepeatsOnlyASlowHandshake(t *testing.T) {
+	root := newRoot(t)
+	token, _ := root.Token(RoleWorker, 1)
+	addr := serveJoin(t, newCredential(t, root, manager), []string{JoinProtocol}, letIn(t, root, worker))
+	for delay, wantJoin := range map[time.Duration]bool{0: false, slowHandshake + time.Millisecond: true} {
+		ctx := WithDialer(t.Context(), &busyDialer{delay: delay})
+		if _, err := FetchJoin(ctx, addr, token, joinRequest(t)); (err == nil) != wantJoin {
+			t.Errorf("a handshake that is cut after %v: got %v", delay, err)
+		}
+	}
+}
