@@ -45,6 +45,10 @@ const (
 	// nodes, memberlist multiplies it. A node that resumes spends some on stale probes. With 6, one
 	// member in 4,000 misses its refutation and declares it dead. An idle cluster has no such messages.
 	retransmitMult = 12
+	// Messages spread as fast as in the LAN profile, which sends to 3 members every 200 ms. memberlist's
+	// timer also runs while there are none, and is most of an idle node's wake-ups.
+	gossipInterval = 500 * time.Millisecond
+	gossipNodes    = 8
 	// reclaim lets a node that died come back under another address.
 	reclaim = 30 * time.Second
 	// rejoin is how often, at the least, a seed that is not seen alive is tried
@@ -135,11 +139,13 @@ func (g *Gossip) settings(c Config) (*memberlist.Config, prometheus.Counter, err
 	s.Keyring = g.keys.ring
 	s.SuspicionMult = suspicionMult
 	s.RetransmitMult = retransmitMult
+	s.GossipInterval = gossipInterval
+	s.GossipNodes = gossipNodes
+	s.EnableCompression = false // it allocates 64 KiB for each packet, and a probe has 100 bytes
 	s.DeadNodeReclaimTime = reclaim
 	s.Delegate = carrier{c.Meta}
 	s.Events = g.members
-	log := newLibraryLog(c.Log)
-	s.Logger = slog.NewLogLogger(log, slog.LevelInfo)
+	s.Logger = slog.NewLogLogger(newLibraryLog(c.Log), slog.LevelInfo)
 	s.AdvertiseAddr, s.AdvertisePort = c.AdvertiseAddr, c.AdvertisePort
 	refused := prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "shoal_gossip_refused_streams_total", Help: "Incoming streams closed because too many were open.",
@@ -150,13 +156,13 @@ func (g *Gossip) settings(c Config) (*memberlist.Config, prometheus.Counter, err
 	if c.BindAddr == "" {
 		c.BindAddr = net.IPv4zero.String()
 	}
-	bounded, err := listen(c.BindAddr, c.BindPort, c.Label, log, refused)
+	bounded, err := listen(c.BindAddr, c.BindPort, c.Label, s.Logger, refused)
 	if err != nil {
 		return nil, nil, err
 	}
 	bounded.route = c.Route
 	s.Transport = bounded
-	s.BindAddr, s.BindPort = c.BindAddr, bounded.GetAutoBindPort()
+	s.BindAddr, s.BindPort = c.BindAddr, bounded.port()
 	if s.AdvertisePort == 0 {
 		s.AdvertisePort = s.BindPort
 	}

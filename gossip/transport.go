@@ -1,9 +1,12 @@
 package gossip
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"io"
-	"log/slog"
+	"log"
+	"math"
 	"net"
 	"sync"
 	"time"
@@ -15,10 +18,6 @@ import (
 	"shoal/internal/limit"
 )
 
-// dialTimeout: nodes of one cluster answer in milliseconds, and Run waits for a
-// dial even when it is told to end.
-const dialTimeout = 3 * time.Second
-
 // oldSeal is the version of memberlist's first form of encryption, which no node of
 // ours sends: it takes the last byte of a message for the length of a padding. The
 // version itself is not sealed. So whoever hears any packet could send it again
@@ -27,33 +26,32 @@ const oldSeal = 0
 
 // bounded is memberlist's network with limits on what strangers can cost.
 type bounded struct {
-	*memberlist.NetTransport
+	sockets
 	sealAt  int // where in a stream the version of its seal is
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 	slots   chan struct{}
 	refused prometheus.Counter
+	log     *log.Logger
 	stop    chan struct{}
 	once    sync.Once
 	done    sync.WaitGroup
-	route   func(nodeID, addr string) string // see Config.Route
 }
 
-func listen(addr string, port int, label string, log slog.Handler, refused prometheus.Counter) (*bounded, error) {
-	inner, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{
-		BindAddrs: []string{addr}, BindPort: port, Logger: slog.NewLogLogger(log, slog.LevelInfo),
-	})
+func listen(addr string, port int, label string, logger *log.Logger, refused prometheus.Counter) (*bounded, error) {
+	bound, err := bind(net.ParseIP(addr), port)
 	if err != nil {
 		return nil, fmt.Errorf("listen for gossip: %w", err)
 	}
 	b := &bounded{
-		NetTransport: inner,
-		sealAt:       2 + len(label) + 5, // behind the label, a type and a length
-		packets:      make(chan *memberlist.Packet),
-		streams:      make(chan net.Conn),
-		slots:        make(chan struct{}, limit.GossipStreams),
-		refused:      refused,
-		stop:         make(chan struct{}),
+		sockets: bound,
+		sealAt:  2 + len(label) + 5, // behind the label, a type and a length
+		packets: make(chan *memberlist.Packet),
+		streams: make(chan net.Conn),
+		slots:   make(chan struct{}, limit.GossipStreams),
+		refused: refused,
+		log:     logger,
+		stop:    make(chan struct{}),
 	}
 	b.done.Go(b.admit)
 	b.done.Go(b.sift)
@@ -62,20 +60,23 @@ func listen(addr string, port int, label string, log slog.Handler, refused prome
 
 // sift passes packets on, but for those with the old seal.
 func (b *bounded) sift() {
+	buffer := make([]byte, math.MaxUint16)
 	for {
-		select {
-		case <-b.stop:
-			return
-		case packet := <-b.NetTransport.PacketCh():
-			sealed, _, err := memberlist.RemoveLabelHeaderFromPacket(packet.Buf)
-			if err != nil || len(sealed) == 0 || sealed[0] == oldSeal {
-				continue
-			}
-			select {
-			case b.packets <- packet:
-			case <-b.stop:
+		n, from, err := b.udp.ReadFrom(buffer)
+		if err != nil {
+			if !b.recoverFrom(err) {
 				return
 			}
+			continue
+		}
+		sealed, _, err := memberlist.RemoveLabelHeaderFromPacket(buffer[:n])
+		if err != nil || len(sealed) == 0 || sealed[0] == oldSeal {
+			continue
+		}
+		select {
+		case b.packets <- &memberlist.Packet{Buf: bytes.Clone(buffer[:n]), From: from, Timestamp: time.Now()}:
+		case <-b.stop:
+			return
 		}
 	}
 }
@@ -83,25 +84,41 @@ func (b *bounded) sift() {
 // admit passes streams on while there is room.
 func (b *bounded) admit() {
 	for {
-		select {
-		case <-b.stop:
-			return
-		case conn := <-b.NetTransport.StreamCh():
-			select {
-			case b.slots <- struct{}{}:
-			default:
-				b.refused.Inc()
-				conn.Close()
-				continue
-			}
-			stream := &stream{Conn: conn, sealAt: b.sealAt, left: limit.GossipBytes, release: sync.OnceFunc(func() { <-b.slots })}
-			select {
-			case b.streams <- stream:
-			case <-b.stop:
-				_ = stream.Close() // nobody has used it
+		conn, err := b.tcp.Accept()
+		if err != nil {
+			if !b.recoverFrom(err) {
 				return
 			}
+			continue
 		}
+		select {
+		case b.slots <- struct{}{}:
+		default:
+			b.refused.Inc()
+			conn.Close()
+			continue
+		}
+		stream := &stream{Conn: conn, sealAt: b.sealAt, left: limit.GossipBytes, release: sync.OnceFunc(func() { <-b.slots })}
+		select {
+		case b.streams <- stream:
+		case <-b.stop:
+			_ = stream.Close() // nobody has used it
+			return
+		}
+	}
+}
+
+// recoverFrom pauses after an error such as a lack of descriptors, and reports whether the sockets are still open.
+func (b *bounded) recoverFrom(err error) bool {
+	if errors.Is(err, net.ErrClosed) {
+		return false
+	}
+	b.log.Printf("[ERR] memberlist: Error receiving: %v", err)
+	select {
+	case <-time.After(100 * time.Millisecond):
+		return true
+	case <-b.stop:
+		return false
 	}
 }
 
@@ -111,35 +128,12 @@ func (b *bounded) PacketCh() <-chan *memberlist.Packet { return b.packets }
 // StreamCh implements memberlist.Transport.
 func (b *bounded) StreamCh() <-chan net.Conn { return b.streams }
 
-// DialTimeout implements memberlist.Transport.
-func (b *bounded) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
-	return b.NetTransport.DialTimeout(addr, min(timeout, dialTimeout))
-}
-
-// DialAddressTimeout implements memberlist.NodeAwareTransport.
-func (b *bounded) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	return b.NetTransport.DialAddressTimeout(b.routed(a), min(timeout, dialTimeout))
-}
-
-// WriteToAddress implements memberlist.NodeAwareTransport.
-func (b *bounded) WriteToAddress(packet []byte, a memberlist.Address) (time.Time, error) {
-	return b.NetTransport.WriteToAddress(packet, b.routed(a))
-}
-
-func (b *bounded) routed(a memberlist.Address) memberlist.Address {
-	if b.route != nil {
-		a.Addr = b.route(a.Name, a.Addr)
-	}
-	return a
-}
-
-// Shutdown implements memberlist.Transport. The listeners end only while
-// somebody takes what they have, so admit and sift end after them.
+// Shutdown implements memberlist.Transport.
 func (b *bounded) Shutdown() error {
 	var err error
 	b.once.Do(func() {
-		err = b.NetTransport.Shutdown()
 		close(b.stop)
+		err = errors.Join(b.tcp.Close(), b.udp.Close())
 		b.done.Wait()
 	})
 	return err
