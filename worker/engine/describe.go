@@ -18,20 +18,28 @@ import (
 
 // Describe returns what the engine says of its host.
 func (e *Engine) Describe(ctx context.Context) (swarm.NodeDescription, error) {
+	f, err := e.facts.get(hostFingerprint(), func() (facts, error) { return e.readFacts(ctx) })
+	if err != nil {
+		return swarm.NodeDescription{}, fmt.Errorf("describe engine: %w", kind(err))
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.dataRoot = f.info.DockerRootDir
+	e.liveRestore = f.info.LiveRestoreEnabled
+	return describe(f.info, f.plugins), nil
+}
+
+func (e *Engine) readFacts(ctx context.Context) (facts, error) {
 	cli := e.client()
 	info, err := cli.Info(ctx)
 	if err != nil {
-		return swarm.NodeDescription{}, fmt.Errorf("describe engine: %w", kind(err))
+		return facts{}, err
 	}
 	managed, err := cli.PluginList(ctx, filters.NewArgs())
 	if err != nil {
 		managed = nil // an engine without managed plugins is a whole engine
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.dataRoot = info.DockerRootDir
-	e.liveRestore = info.LiveRestoreEnabled
-	return describe(info, managed), nil
+	return facts{info: info, plugins: managed}, nil
 }
 
 // LastDataRoot returns the engine's directory as of the last Describe, or "".

@@ -34,6 +34,8 @@ type Config struct {
 
 // Engine is a real Docker Engine. It is safe for concurrent use.
 type Engine struct {
+	facts factsCache
+
 	host string
 	log  *slog.Logger
 

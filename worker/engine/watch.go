@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -30,6 +31,8 @@ func (e *Engine) greet(ctx context.Context) error {
 // this value, first of all with Event.Resync. It returns when the engine is
 // gone or ctx ends, never nil. Call it again to go on.
 func (e *Engine) Watch(ctx context.Context, label, value string, notify func(Event)) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if err := e.greet(ctx); err != nil {
@@ -39,10 +42,10 @@ func (e *Engine) Watch(ctx context.Context, label, value string, notify func(Eve
 	for _, action := range []string{"die", "oom", "destroy", "health_status"} {
 		args.Add("event", action)
 	}
-	since := time.Now().Add(-overlap)
-	messages, errs := e.client().Events(ctx, events.ListOptions{
-		Since: fmt.Sprintf("%d.%09d", since.Unix(), since.Nanosecond()), Filters: args,
-	})
+	start := time.Now().Add(-overlap)
+	since := fmt.Sprintf("%d.%09d", start.Unix(), start.Nanosecond())
+	messages, errs := e.client().Events(ctx, events.ListOptions{Since: since, Filters: args})
+	watching.Go(func() { e.watchFacts(ctx, since) })
 	notify(Event{Resync: true})
 	for {
 		select {
