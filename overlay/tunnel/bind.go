@@ -40,6 +40,9 @@ func (b *dualStackBind) Open(port uint16) ([]conn.ReceiveFunc, uint16, error) {
 	// That is safe only here: its mutex is free, its pools are unused, and no other goroutine has it.
 	reflect.ValueOf(binds.ipv6).Elem().Set(reflect.ValueOf(binds.ipv4).Elem())
 	b.current.Store(binds)
+	for i, receive := range receivers {
+		receivers[i] = releasingReceiver(receive)
+	}
 	return receivers, boundPort, nil
 }
 

@@ -34,7 +34,7 @@ func startUserspace(w Want, log *slog.Logger) (*end, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("tunnel device %s: %w", w.Link, err), file.Close())
 	}
-	return &end{index: index, driver: userspaceDriver{device.NewDevice(t, newDualStackBind(), logger(log))}}, nil
+	return &end{index: index, driver: userspaceDriver{device.NewDevice(&releasingTUN{Device: t}, newDualStackBind(), logger(log))}}, nil
 }
 
 func (d userspaceDriver) read() (Want, error) {
