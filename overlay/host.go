@@ -8,8 +8,10 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/internal/tick"
 	"shoal/internal/wakeup"
 	"shoal/overlay/check"
+	"shoal/overlay/filter"
 	"shoal/overlay/firewall"
 	"shoal/overlay/sandbox"
 )
@@ -52,8 +54,24 @@ func (p *Plane) ensureFirewall(ctx context.Context) ([]string, error) {
 	return firewall.Ensure(ctx, c)
 }
 
+// firewallVersion changes whenever the host's firewall, or the exceptions that it needs, may have changed.
+type firewallVersion struct {
+	isKnown    bool
+	generation uint32
+	dataPort   int
+}
+
+func (p *Plane) firewallVersion() firewallVersion {
+	generation, err := filter.Generation()
+	isKnown := err == nil && !firewall.NeedsPolling()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return firewallVersion{isKnown: isKnown, generation: generation, dataPort: p.known.Config.Port}
+}
+
 // keepFirewall restores the exceptions in the host's firewall until ctx ends.
 func (p *Plane) keepFirewall(ctx context.Context, changed <-chan struct{}) error {
+	var checked firewallVersion
 	for {
 		period := auditPeriod
 		if firewall.NeedsPolling() {
@@ -61,7 +79,10 @@ func (p *Plane) keepFirewall(ctx context.Context, changed <-chan struct{}) error
 		}
 		select {
 		case <-changed:
-		case <-time.After(period):
+		case <-tick.After(period):
+			if version := p.firewallVersion(); version.isKnown && version == checked {
+				continue // a check would start several programs
+			}
 		case <-ctx.Done():
 		}
 		select {
@@ -69,7 +90,9 @@ func (p *Plane) keepFirewall(ctx context.Context, changed <-chan struct{}) error
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+		checked = p.firewallVersion()
 		added, err := p.ensureFirewall(ctx)
+		checked.isKnown = checked.isKnown && err == nil
 		if ctx.Err() == nil {
 			p.metrics.repaired.Add(float64(len(added)))
 			p.say(finding{repaired: added}, err)

@@ -29,6 +29,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/internal/backoff"
+	"shoal/internal/tick"
 	"shoal/internal/wakeup"
 	"shoal/overlay/dns"
 	"shoal/overlay/hold"
@@ -162,8 +163,7 @@ func (p *Plane) Run(ctx context.Context) error {
 
 // loop applies what is set and audits what is there.
 func (p *Plane) loop(ctx context.Context) error {
-	tick := time.NewTicker(auditPeriod)
-	defer tick.Stop()
+	auditDue := tick.After(auditPeriod)
 	retry := backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
 	audits := rate.NewLimiter(rate.Every(auditSpacing), auditBurst)
 	var again, poll <-chan time.Time
@@ -188,7 +188,8 @@ func (p *Plane) loop(ctx context.Context) error {
 			quiet = nil
 			p.audit()
 			continue
-		case <-tick.C:
+		case <-auditDue:
+			auditDue = tick.After(auditPeriod)
 			p.audit()
 			continue
 		case <-ctx.Done():

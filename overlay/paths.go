@@ -52,7 +52,7 @@ func (p *planner) paths() {
 		if peer.NodeID == p.nodeID || peer.Index == 0 {
 			continue
 		}
-		path := peerpath.Peer{NodeID: peer.NodeID, IsManager: peer.Manager}
+		path := peerpath.Peer{NodeID: peer.NodeID, IsManager: peer.Manager, WaitsLonger: p.self.Index > peer.Index}
 		path.FullSize = min(p.meshMTU(), DefaultMTU)
 		if p.sendsEncrypted() {
 			path.FullSize += vxlanOver4
@@ -72,7 +72,6 @@ func (p *planner) addTunnelPath(path *peerpath.Peer, peer assignment.Peer) {
 	path.Preshared = p.preshared(peer)
 	// Managers never use a relay, so packets to a dead node cannot circle between them.
 	path.MayUseRelay = !peer.Manager && !p.self.Manager
-	path.WaitsLonger = p.self.Index > peer.Index
 	path.StartsRelayed = peer.ViaTunnel && p.self.ViaTunnel
 	for _, addr := range p.endpointsOf(peer) {
 		path.Endpoints = append(path.Endpoints, netip.AddrPortFrom(addr, p.tunnelPort()))
@@ -131,8 +130,13 @@ func (p *Plane) steer() {
 	p.metrics.relayed.Set(float64(p.parts.relayed))
 }
 
+func (p *Plane) currentPaths() *peerpath.Tracker {
+	p.parts.paths.Receive()
+	return &p.parts.paths
+}
+
 // PathReport returns the peers from which this node receives nothing.
-func (p *Plane) PathReport() assignment.PathReport { return p.parts.paths.Report(time.Now()) }
+func (p *Plane) PathReport() assignment.PathReport { return p.currentPaths().Report(time.Now()) }
 
 // ProbeManagers sends a probe to each manager, and returns what earlier probes have shown of the best data path to one.
 func (p *Plane) ProbeManagers() (receives, sends bool) {
@@ -141,11 +145,11 @@ func (p *Plane) ProbeManagers() (receives, sends bool) {
 }
 
 // BrokenPaths returns the IDs of the nodes to which container traffic has stopped passing.
-func (p *Plane) BrokenPaths() []string { return p.parts.paths.Broken(time.Now()) }
+func (p *Plane) BrokenPaths() []string { return p.currentPaths().Broken(time.Now()) }
 
 // ReachesAny reports whether container traffic passes in both directions between this node and one of these.
 func (p *Plane) ReachesAny(nodeIDs map[string]bool) bool {
-	_, sends := p.parts.paths.Best(func(peer peerpath.Peer) bool { return nodeIDs[peer.NodeID] }, time.Now())
+	_, sends := p.currentPaths().Best(func(peer peerpath.Peer) bool { return nodeIDs[peer.NodeID] }, time.Now())
 	return sends
 }
 

@@ -18,6 +18,9 @@ func (f *Filter) Watch(ctx context.Context, notify func()) error {
 	return nlwatch.Repeat(ctx, f.log, f.watchOnce, notify)
 }
 
+// Generation returns a number that changes with every change to nftables, by any program.
+func Generation() (uint32, error) { return generation() }
+
 // watchOnce reports transactions until ctx ends or the kernel has dropped some.
 func (f *Filter) watchOnce(ctx context.Context, notify func()) error {
 	comm, err := os.ReadFile("/proc/self/comm")

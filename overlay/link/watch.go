@@ -29,6 +29,9 @@ func (l *Links) watchOnce(ctx context.Context, notify func()) error {
 	if err != nil {
 		return fmt.Errorf("subscribe to the kernel's events: %w", err)
 	}
+	if err := ignoreLearnedNeighbours(socket.GetFd()); err != nil {
+		l.log.Debug("failed to filter the kernel's events", "error", err)
+	}
 	return l.listen(ctx, socket, notify)
 }
 

@@ -20,6 +20,10 @@ type fullSize struct {
 	misses    int
 }
 
+func (f *fullSize) isDue(now time.Time) bool {
+	return f.bytes > 0 && now.Sub(f.passedAt) >= fullSizePeriod
+}
+
 func (f *fullSize) isDropped() bool { return f.misses >= fullSizeMisses }
 
 // FullSizeProbe returns the size of the IP packet to send before a probe of addr, or 0 if none is due.
@@ -27,10 +31,10 @@ func (t *Tracker) FullSizeProbe(addr netip.Addr, now time.Time) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.evidence[addr]
-	if e == nil || !t.isHeard(addr, now) || now.Sub(e.fullSize.passedAt) < fullSizePeriod {
+	if e == nil || !t.isHeard(addr, now) || !e.fullSize.isDue(now) {
 		return 0
 	}
-	e.fullSize.isPending = e.fullSize.bytes > 0
+	e.fullSize.isPending = true
 	return e.fullSize.bytes
 }
 
@@ -49,4 +53,5 @@ func (t *Tracker) Replied(from netip.Addr, isFullSize bool, now time.Time) {
 		e.fullSize.misses++
 	}
 	e.fullSize.isPending = false
+	e.repliedAt = now
 }

@@ -6,11 +6,9 @@ package peerpath
 
 import (
 	"cmp"
-	"net"
 	"net/netip"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"shoal/api/assignment"
@@ -20,7 +18,7 @@ import (
 const (
 	// Tick is the time between two calls of Probes and Advance.
 	Tick = time.Second
-	// A round probes every address once. It takes at least minRoundTicks.
+	// A round is the time in which every address can be probed once, and at least minRoundTicks.
 	minRoundTicks    = 2
 	maxProbesPerTick = 50
 	// silentRounds is how many rounds an address may miss.
@@ -35,21 +33,22 @@ type Peer struct {
 	FullSize     int  // of the largest IP packet that containers cause on the path of their traffic
 	IsManager    bool // it forwards for other peers
 
+	// WaitsLonger is set at one end of each pair. Two handshakes that cross both fail, and one probe serves both ends.
+	WaitsLonger bool
+
 	// The remaining fields are set with Inside.
 	PublicKey, Preshared []byte
 	Endpoints            []netip.AddrPort // in the order in which to try them
 	MayUseRelay          bool
 	StartsRelayed        bool // a direct path is unlikely
-	// WaitsLonger is set at one end of each pair, because two handshakes that cross both fail.
-	WaitsLonger bool
 }
 
 // dataAddr is the address that is probed on the path of the containers' traffic.
 func (p Peer) dataAddr() netip.Addr { return cmp.Or(p.Mesh, p.Inside) }
 
-// Tracker holds what is known of all paths. Only Probe and PingManagers do I/O. It is safe for concurrent use.
+// Tracker holds what is known of all paths. Only Probe, PingManagers and Receive do I/O. It is safe for concurrent use.
 type Tracker struct {
-	conn atomic.Pointer[net.IPConn] // of Probe
+	socket socket // open during Probe
 
 	mu         sync.Mutex
 	encryption assignment.Encryption
@@ -65,6 +64,12 @@ type evidence struct {
 	addedAt, heardAt time.Time
 	confirmedAt      time.Time // when the peer last showed that it hears this node
 	fullSize         fullSize
+
+	// These schedule the probes.
+	probedAt, askedAt time.Time // of the last probe by this node, and by the peer
+	repliedAt         time.Time // of the last reply to a probe of this node
+	relievedAt        time.Time // askedAt, if that probe has made one of this node unnecessary
+	waitsLonger       bool
 }
 
 // Set replaces the peers, and keeps what is known of those that stay.
@@ -87,6 +92,7 @@ func (t *Tracker) Set(peers []Peer, now time.Time) {
 			if t.evidence[addr] == nil {
 				t.evidence[addr] = &evidence{addedAt: now}
 			}
+			t.evidence[addr].waitsLonger = p.WaitsLonger
 		}
 		if e := t.evidence[p.dataAddr()]; e != nil && e.fullSize.bytes != p.FullSize {
 			e.fullSize = fullSize{bytes: p.FullSize, misses: e.fullSize.misses} // until a probe of that size passes
@@ -103,19 +109,6 @@ func (t *Tracker) SetEncryption(step assignment.Encryption) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.encryption = step
-}
-
-// Probes returns the addresses to ping in this tick.
-func (t *Tracker) Probes() []netip.Addr {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	ticks := t.roundTicks()
-	due := make([]netip.Addr, (len(t.targets)+ticks-1)/ticks)
-	for i := range due {
-		t.nextTarget = (t.nextTarget + 1) % len(t.targets)
-		due[i] = t.targets[t.nextTarget]
-	}
-	return due
 }
 
 // Heard records a packet from an address, and whether it shows that the peer hears this node.
@@ -228,13 +221,12 @@ func (t *Tracker) tunnelled() []Peer {
 	return slices.DeleteFunc(slices.Clone(t.peers), func(p Peer) bool { return !p.Inside.IsValid() })
 }
 
-func (t *Tracker) roundTicks() int {
-	return max(minRoundTicks, (len(t.targets)+maxProbesPerTick-1)/maxProbesPerTick)
+func (t *Tracker) round() time.Duration {
+	ticks := max(minRoundTicks, (len(t.targets)+maxProbesPerTick-1)/maxProbesPerTick)
+	return time.Duration(ticks) * Tick
 }
 
-func (t *Tracker) silenceLimit() time.Duration {
-	return silentRounds * time.Duration(t.roundTicks()) * Tick
-}
+func (t *Tracker) silenceLimit() time.Duration { return silentRounds * t.round() }
 
 func (t *Tracker) isHeard(addr netip.Addr, now time.Time) bool {
 	e := t.evidence[addr]

@@ -56,7 +56,7 @@ func (w *world) pass(d time.Duration) {
 	for range d / Tick {
 		w.now = w.now.Add(Tick)
 		w.handshake()
-		for _, addr := range w.tracker.Probes() {
+		for _, addr := range w.tracker.Probes(w.now) {
 			if w.answers(addr) {
 				w.tracker.Heard(addr, true, w.now)
 			}
@@ -179,7 +179,7 @@ func TestProbesAreLimitedAndCoverAllPeers(t *testing.T) {
 	tracker.Set(peers, now)
 	for tick := range 100 {
 		now = now.Add(Tick)
-		probes := tracker.Probes()
+		probes := tracker.Probes(now)
 		for _, addr := range probes {
 			tracker.Heard(addr, true, now)
 		}
