@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"shoal/internal/backoff"
+	"shoal/internal/tick"
 	"shoal/manager/allocator"
 	"shoal/manager/dispatcher"
 	"shoal/raftstore/state"
@@ -26,7 +26,7 @@ func (m *Manager) lead(ctx context.Context) error {
 // yieldWithoutAddress passes the leadership on while this manager has lost its address, if the others form a quorum.
 // Raft would let it lead, because only the leader opens connections, but no node could reach it.
 func (m *Manager) yieldWithoutAddress(ctx context.Context) error {
-	for backoff.Pause(ctx, time.Second) == nil {
+	for tick.Wait(ctx, time.Second) == nil {
 		if m.leadsUnreached() && m.cfg.HasLostAddress() {
 			err := m.store.TransferLeadership(ctx)
 			m.log.Warn("transferring leadership, because this host no longer has its advertised address", "error", err)

@@ -34,7 +34,7 @@ type nodeClient struct {
 	byAddr *wire.Transport // nil: see Config.DialNode
 	// byID takes a node ID as the host of a URL. The handshake verifies the ID, so a node that
 	// took over an address gets no calls.
-	byID  *wire.Transport
+	byID  nodeTransport
 	relay *relay.Caller
 	logs  *logs.Logs
 }
@@ -44,7 +44,7 @@ func newNodeClient(s *local, audit func(state.Audit)) *nodeClient {
 	if s.cfg.DialNode != nil {
 		c.byAddr = newForwardingTransport(s.cfg.DialNode)
 	}
-	c.byID = newForwardingTransport(func(ctx context.Context, addr, _ string) (net.Conn, error) {
+	c.byID = newNodeTransport(func(ctx context.Context, addr, _ string) (net.Conn, error) {
 		nodeID, _, err := net.SplitHostPort(addr)
 		if err != nil {
 			return nil, err
@@ -70,7 +70,7 @@ func (c *nodeClient) close() {
 		c.byAddr.CloseIdleConnections()
 	}
 	c.relay.Close()
-	c.byID.CloseIdleConnections()
+	c.byID.closeIdleConnections()
 }
 
 // openEngine sends a GET request to the engine of a node.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/limit"
+	"shoal/internal/tick"
 	"shoal/raftstore/state"
 )
 
@@ -20,14 +21,12 @@ const diskCheck = 500 * time.Millisecond
 // leader that can never commit again. If they have no quorum without this manager,
 // stopping it gains nothing, and it waits for the disk instead.
 func (s *Store) watchDisk() {
-	tick := time.NewTicker(diskCheck)
-	defer tick.Stop()
 	warned := false
 	for {
 		s.lookAtSpace()
 		s.lookAtReplay()
 		select {
-		case now := <-tick.C:
+		case now := <-tick.After(diskCheck):
 			slow := s.disk.timed.pending(now) > s.cfg.MaxAppend
 			if slow && s.othersFormQuorum() {
 				s.fail(fmt.Errorf("the disk is unresponsive: a Raft log write in %s took more than %s", s.cfg.Dir, s.cfg.MaxAppend))

@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"shoal/api/assignment"
-	"shoal/internal/backoff"
+	"shoal/internal/tick"
 )
 
 const (
 	lostPeersInterval = 500 * time.Millisecond
+	// probeInterval is how often the network probes the paths.
+	probeInterval = time.Second
 	// gossipJoinTime is how long a new daemon waits for gossip to find its peers.
 	gossipJoinTime = 5 * time.Second
 	// lostPeersLinger is how long lost peers are still avoided in a new session. A new leader needs time to mark them down.
@@ -55,10 +57,18 @@ func (l *lostPeers) update(peers map[string]assignment.Peer, brokenPaths []strin
 	return changed
 }
 
+// interval returns the time until the next update. While gossip does not count, only the probes bring news.
+func (l *lostPeers) interval(now time.Time) time.Duration {
+	if now.Sub(l.offlineAt) < lostPeersLinger {
+		return lostPeersInterval
+	}
+	return probeInterval
+}
+
 // avoidLostPeers keeps the network's set of lost peers current until ctx ends.
 func (w *Worker) avoidLostPeers(ctx context.Context) error {
 	peers := lostPeers{self: w.cfg.NodeID, alive: w.cfg.PeerAlive}
-	for pause := gossipJoinTime; backoff.Pause(ctx, pause) == nil; pause = lostPeersInterval {
+	for pause := gossipJoinTime; tick.Wait(ctx, pause) == nil; pause = peers.interval(time.Now()) {
 		known := w.network.Known()
 		if known != nil && peers.update(known.Peers, w.brokenPaths(), w.hasSession.Load(), time.Now()) {
 			w.log.Info("traffic avoids unreachable peers", "peers", slices.Sorted(maps.Keys(peers.lost)))

@@ -37,7 +37,7 @@ const Version = 1
 
 // beat is what both ends' clocks are cut into. A manager that is woken for a thousand
 // lines at once spends less on each than one that is woken a thousand times.
-const beat = 250 * time.Millisecond
+const beat = time.Second
 
 // UntilBeat is how long to wait until the next line without news is due, if there is
 // to be one at least every period. It falls on a beat of the clock, as those of others.

@@ -63,7 +63,8 @@ func TestLinesWithoutNewsFallOnABeat(t *testing.T) {
 		0:                      time.Second,
 		time.Millisecond:       999 * time.Millisecond,
 		249 * time.Millisecond: 751 * time.Millisecond,
-		250 * time.Millisecond: time.Second,
+		700 * time.Millisecond: 500 * time.Millisecond,
+		time.Second:            time.Second,
 	} {
 		if got := UntilBeat(start.Add(late), time.Second); got != want {
 			t.Errorf("%v after a beat the next line is due in %v, want %v", late, got, want)

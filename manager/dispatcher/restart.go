@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"shoal/internal/backoff"
 	"shoal/internal/noderpc"
+	"shoal/internal/tick"
 	"shoal/raftstore/state"
 )
 
@@ -38,7 +38,7 @@ func planRestarting(v *state.View, nodeID, boot string) []state.Change {
 // probeHosts checks the hosts of restarting daemons until ctx ends. A daemon cannot know that its
 // host will be powered off after it has stopped.
 func (t *term) probeHosts(ctx context.Context) error {
-	for backoff.Pause(ctx, Heartbeat) == nil {
+	for tick.Wait(ctx, Heartbeat) == nil {
 		all := noderpc.Fanout[*state.Node]{Timeout: 2 * Heartbeat}
 		for n := range t.d.cfg.Store.View().Nodes() {
 			if n.Restarting {

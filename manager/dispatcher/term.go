@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/id"
+	"shoal/internal/tick"
 	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
@@ -52,16 +53,12 @@ func (d *Dispatcher) Run(ctx context.Context) error {
 
 // judgeOn keeps the nodes' states until ctx ends.
 func (t *term) judgeOn(ctx context.Context) error {
-	tick := time.NewTicker(judgeEvery)
-	defer tick.Stop()
 	for {
 		if err := t.round(ctx, time.Now()); err != nil {
 			return fmt.Errorf("monitor nodes: %w", err)
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := tick.Wait(ctx, judgeEvery); err != nil {
+			return err
 		}
 	}
 }

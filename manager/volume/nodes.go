@@ -11,6 +11,7 @@ import (
 	"shoal/internal/id"
 	"shoal/internal/noderpc"
 	"shoal/internal/taskstate"
+	"shoal/internal/tick"
 	"shoal/manager/binding"
 	"shoal/manager/volume/internal/disk"
 	"shoal/raftstore/state"
@@ -175,7 +176,7 @@ func (c *Controller) pollAgain(ctx context.Context, nodeID string) (time.Duratio
 	if !binding.Reachable(n) {
 		return 0, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	ctx, cancel := context.WithTimeout(noderpc.AsPoll(ctx), pollTimeout)
 	defer cancel()
 	err := c.poll(ctx, v, n)
 	if err != nil {
@@ -184,7 +185,7 @@ func (c *Controller) pollAgain(ctx context.Context, nodeID string) (time.Duratio
 	if v.Awaits(nodeID) || awaitsDriver(v, nodeID, time.Now()) {
 		return time.Second, err
 	}
-	return pollPeriod(v), err
+	return tick.Until(time.Now(), pollPeriod(v)), err
 }
 
 func (c *Controller) poll(ctx context.Context, v *state.View, n *state.Node) (err error) {

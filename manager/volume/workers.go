@@ -68,8 +68,13 @@ func (w *workers) loop(key string, wakeup chan struct{}) {
 		if again == 0 && w.retire(key) {
 			return
 		}
-		if backoff.Pause(w.ctx, minInterval) != nil || backoff.Until(w.ctx, wakeup, time.Now().Add(again)) != nil {
+		earliest := time.Now().Add(minInterval)
+		if backoff.Until(w.ctx, wakeup, time.Now().Add(again)) != nil || backoff.Until(w.ctx, nil, earliest) != nil {
 			return
+		}
+		select {
+		case <-wakeup: // the next call serves it too
+		default:
 		}
 	}
 }

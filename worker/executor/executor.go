@@ -31,6 +31,7 @@ import (
 	"shoal/internal/backoff"
 	"shoal/internal/gpu"
 	"shoal/internal/taskstate"
+	"shoal/internal/tick"
 	"shoal/worker/engine"
 	"shoal/worker/executor/internal/pull"
 	"shoal/worker/executor/taskvolume"
@@ -253,12 +254,12 @@ func (e *Executor) watch(ctx context.Context) error {
 
 // loop waits for news, takes them in and takes the steps that follow.
 func (e *Executor) loop(ctx context.Context) error {
-	audit := time.NewTicker(auditPeriod)
-	defer audit.Stop()
+	audit := tick.After(auditPeriod)
 	for {
 		select {
 		case <-e.inbox.wake:
-		case <-audit.C:
+		case <-audit:
+			audit = tick.After(auditPeriod)
 			if e.synced {
 				e.list(ctx, false)
 			}

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/api/usage"
+	"shoal/internal/tick"
 	"shoal/internal/wakeup"
 	"shoal/worker/engine"
 )
@@ -98,15 +99,15 @@ func (s *Sampler) Run(ctx context.Context) error {
 		background.Go(func() { s.record(ctx) })
 	}
 	for {
-		var tick <-chan time.Time
+		var due <-chan time.Time
 		wake := s.wake
 		containers := s.cfg.Running()
 		s.sample(ctx, containers, &background)
 		if len(containers) > 0 {
-			tick, wake = time.After(period), nil
+			due, wake = tick.After(period), nil
 		}
 		select {
-		case <-tick:
+		case <-due:
 		case <-wake:
 		case <-ctx.Done():
 			return ctx.Err()

@@ -20,8 +20,8 @@ import (
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
-	"shoal/internal/backoff"
 	"shoal/internal/durable"
+	"shoal/internal/tick"
 	"shoal/worker/engine"
 	"shoal/worker/internal/csi"
 )
@@ -100,7 +100,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		if err := a.recoverPause(ctx); err != nil && ctx.Err() == nil {
 			a.cfg.Log.Warn("failed to resume containers after a snapshot", "error", err)
 		}
-		if err := backoff.Pause(ctx, 2*time.Second); err != nil {
+		if err := tick.Wait(ctx, 2*time.Second); err != nil {
 			return err
 		}
 	}

@@ -7,13 +7,15 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/backoff"
+	"shoal/internal/tick"
 )
 
 const (
 	releaseMemoryEvery = 15 * time.Second
-	// maxReleasedHeap is the live heap up to which an extra garbage collection costs almost nothing.
-	maxReleasedHeap = 32 << 20
+	// maxScannedHeap is the size up to which an extra garbage collection is cheap.
+	maxScannedHeap = 32 << 20
+	// minGarbage is what must have been allocated to make one worthwhile.
+	minGarbage = 2 << 20
 )
 
 // releaseMemory returns unused memory to the kernel until stop is called. The runtime alone
@@ -22,10 +24,14 @@ func releaseMemory(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var releasing sync.WaitGroup
 	releasing.Go(func() {
-		liveHeap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-		for backoff.Pause(ctx, releaseMemoryEvery) == nil {
-			metrics.Read(liveHeap)
-			if liveHeap[0].Value.Uint64() <= maxReleasedHeap {
+		samples := []metrics.Sample{{Name: "/gc/scan/heap:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+		var releasedAt uint64 // the allocated bytes at that time
+		for tick.Wait(ctx, releaseMemoryEvery) == nil {
+			metrics.Read(samples)
+			scanned := samples[0].Value.Uint64()
+			allocated := samples[1].Value.Uint64()
+			if scanned <= maxScannedHeap && allocated-releasedAt >= minGarbage {
+				releasedAt = allocated
 				debug.FreeOSMemory()
 			}
 		}

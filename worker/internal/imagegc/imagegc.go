@@ -19,6 +19,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/internal/backoff"
+	"shoal/internal/tick"
 	"shoal/worker/engine"
 )
 
@@ -91,7 +92,7 @@ func (c *Collector) Run(ctx context.Context) error {
 	var nextExpiry time.Time
 	isTagged := false
 	rest := restPeriod{Backoff: backoff.Backoff{Min: checkEvery, Max: maxRest}}
-	for backoff.Pause(ctx, checkEvery) == nil {
+	for tick.Wait(ctx, checkEvery) == nil {
 		isTagged = isTagged || c.tagRecorded(ctx) == nil
 		if c.cfg.Expiry > 0 && !time.Now().Before(nextExpiry) {
 			nextExpiry = time.Now().Add(expiryPeriod(c.cfg.Expiry))

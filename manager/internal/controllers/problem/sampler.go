@@ -9,8 +9,8 @@ import (
 	"shoal/api/assignment"
 	"shoal/api/ingress"
 	"shoal/api/usage"
-	"shoal/internal/backoff"
 	"shoal/internal/noderpc"
+	"shoal/internal/tick"
 	"shoal/manager/binding"
 	"shoal/raftstore/state"
 )
@@ -48,10 +48,11 @@ func newSampler(c Config) *sampler {
 
 func (s *sampler) run(ctx context.Context) {
 	var disksAt, pathsAt time.Time
-	for pause := checkEvery; backoff.Pause(ctx, pause) == nil; {
+	ctx = noderpc.AsPoll(ctx)
+	for pause := checkEvery; tick.Wait(ctx, pause) == nil; {
 		v := s.config.Store.View()
 		next := *s.latest.Load()
-		if time.Since(disksAt) >= disksEvery {
+		if time.Since(disksAt).Round(time.Second) >= disksEvery {
 			disksAt = time.Now()
 			next.disks = ask(ctx, slices.Collect(v.Nodes()), s.disks)
 			if s.config.Certificate != nil {
@@ -59,7 +60,7 @@ func (s *sampler) run(ctx context.Context) {
 			}
 		}
 		pathsPause := max(pathsEvery, time.Duration(v.NodeCount())*time.Second/proxiesPerSecond)
-		if s.config.Paths != nil && v.NodeCount() > 1 && time.Since(pathsAt) >= pathsPause {
+		if s.config.Paths != nil && v.NodeCount() > 1 && time.Since(pathsAt).Round(time.Second) >= pathsPause {
 			pathsAt = time.Now()
 			next.paths = ask(ctx, slices.Collect(v.Nodes()), s.config.Paths)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/noderpc"
+	"shoal/internal/tick"
 	"shoal/internal/wakeup"
 	"shoal/internal/wire"
 	"shoal/manager/authz"
@@ -86,7 +87,7 @@ func (m *Membership) Run(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-m.emptied:
-		case <-time.After(wait):
+		case <-tick.After(wait):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
