@@ -20,6 +20,7 @@ import (
 	"shoal/api/usage"
 	"shoal/internal/backoff"
 	"shoal/internal/metric"
+	"shoal/internal/tick"
 	"shoal/internal/wakeup"
 	"shoal/worker/ingress/proxy"
 )
@@ -163,11 +164,14 @@ func (s *Supervisor) Run(ctx context.Context) error {
 
 // nextPoll returns the zero time if only a change calls for another round.
 func (s *Supervisor) nextPoll() time.Time {
+	now := time.Now()
 	switch {
 	case len(s.busy) > 0:
-		return time.Now().Add(busyPollInterval)
-	case s.table != nil || len(s.processes) > 0:
-		return time.Now().Add(pollInterval)
+		return now.Add(busyPollInterval)
+	case s.table != nil && s.failure != nil: // an early round could miss nextStart
+		return now.Add(pollInterval)
+	case s.table != nil || len(s.processes) > 0: // only a call reveals a frozen process
+		return now.Add(tick.Until(now, pollInterval))
 	}
 	return time.Time{}
 }
