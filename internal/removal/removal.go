@@ -1,70 +1,81 @@
-// Package removal waits for the removal of a file, which tells a helper process to exit.
-package removal
+package ingress
 
 import (
-	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"shoal/internal/backoff"
 )
 
-const (
-	// pollPeriod applies if the kernel refuses a watch, as it does when a user has too many.
-	pollPeriod = 500 * time.Millisecond
-	// recheckPeriod covers what a watch does not report, such as the renaming of a directory further up.
-	recheckPeriod = time.Minute
-)
+// removalPoll applies if the kernel refuses a watch, or a file has left its watched directory.
+const removalPoll = 500 * time.Millisecond
 
-// Wait returns nil when the file or directory at path is missing or has been replaced, or the error of ctx.
-func Wait(ctx context.Context, path string) error {
-	original, err := os.Stat(path)
-	if err != nil {
-		return nil // it is already missing
-	}
-	pause := func() error { return backoff.Pause(ctx, pollPeriod) }
-	if events, err := watch(filepath.Dir(path)); err == nil {
-		defer events.Close()
-		stop := context.AfterFunc(ctx, func() { events.Close() })
-		defer stop()
-		pause = func() error { return awaitEvent(ctx, events) }
-	}
-	for isAt(path, original) {
-		if err := pause(); err != nil {
-			return err
+// removalWatch notices that one of some files is removed. Unlike package removal, it holds them open,
+// so that it works in a process that may no longer look up their paths. It lasts as long as the process.
+type removalWatch struct {
+	paths  map[int]string // by descriptor, without symbolic links
+	events *os.File       // nil: poll
+}
+
+func watchRemoval(paths ...string) (*removalWatch, error) {
+	w := &removalWatch{paths: map[int]string{}}
+	for _, path := range paths {
+		fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
+		if err != nil {
+			return nil, fmt.Errorf("open %s: %w", path, err)
 		}
+		w.paths[fd] = currentPath(fd)
 	}
-	return nil
+	w.events = w.subscribe()
+	return w, nil
 }
 
-func isAt(path string, original os.FileInfo) bool {
-	current, err := os.Stat(path)
-	return err == nil && os.SameFile(original, current)
+// currentPath returns "" if it is unknown.
+func currentPath(fd int) string {
+	path, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", fd))
+	return path
 }
 
-// watch returns a file that becomes readable when an entry of dir is removed or replaced.
-func watch(dir string) (*os.File, error) {
+// subscribe returns nil if the kernel refuses, as it does when a user has too many watches.
+func (w *removalWatch) subscribe() *os.File {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if err != nil {
-		return nil, err
-	}
-	events := os.NewFile(uintptr(fd), "inotify")
-	if _, err := unix.InotifyAddWatch(fd, dir, unix.IN_DELETE|unix.IN_MOVE|unix.IN_MOVE_SELF); err != nil {
-		return nil, errors.Join(err, events.Close())
-	}
-	return events, nil
-}
-
-// awaitEvent discards the events, because the caller looks at the file itself.
-func awaitEvent(ctx context.Context, events *os.File) error {
-	_ = events.SetReadDeadline(time.Now().Add(recheckPeriod)) // it fails only after ctx has ended
-	_, err := events.Read(make([]byte, 4096))
-	if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		return nil
 	}
-	return backoff.Pause(ctx, pollPeriod)
+	events := os.NewFile(uintptr(fd), "inotify")
+	for _, path := range w.paths {
+		_, fileErr := unix.InotifyAddWatch(fd, path, unix.IN_ATTRIB|unix.IN_MOVE_SELF)
+		_, parentErr := unix.InotifyAddWatch(fd, filepath.Dir(path), unix.IN_DELETE) // an open directory does not report its removal
+		if errors.Join(fileErr, parentErr) != nil {
+			events.Close()
+			return nil
+		}
+	}
+	return events
+}
+
+// wait returns nil once a file has been removed.
+func (w *removalWatch) wait() error {
+	for {
+		isWatched := w.events != nil
+		for fd, path := range w.paths {
+			var stat unix.Stat_t
+			if err := unix.Fstat(fd, &stat); err != nil || stat.Nlink == 0 {
+				return err
+			}
+			isWatched = isWatched && currentPath(fd) == path
+		}
+		if !isWatched || w.awaitEvent() != nil {
+			<-time.After(removalPoll)
+		}
+	}
+}
+
+// awaitEvent discards the events, because wait looks at the files themselves.
+func (w *removalWatch) awaitEvent() error {
+	_, err := w.events.Read(make([]byte, unix.SizeofInotifyEvent+unix.NAME_MAX+1))
+	return err
 }

@@ -1,7 +1,6 @@
-package removal
+package ingress
 
 import (
-	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -9,64 +8,53 @@ import (
 	"time"
 )
 
-func TestWait(t *testing.T) {
-	tests := map[string]struct {
-		change    func(path string) error
-		isRemoved bool
-	}{
-		"removed":           {os.Remove, true},
-		"renamed":           {func(path string) error { return os.Rename(path, path+".old") }, true},
-		"replaced":          {func(path string) error { return os.Rename(path+".other", path) }, true},
-		"directory removed": {func(path string) error { return os.RemoveAll(filepath.Dir(path)) }, true},
-		"directory renamed": {func(path string) error { return os.Rename(filepath.Dir(path), filepath.Dir(path)+".old") }, true},
-		"other removed":     {func(path string) error { return os.Remove(path + ".other") }, false},
-		"written":           {func(path string) error { return os.WriteFile(path, []byte("new"), 0o600) }, false},
+func TestRemovalIsNoticed(t *testing.T) {
+	check := func(t *testing.T, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
-	for name, test := range tests {
+	for name, c := range map[string]struct {
+		prepare, remove string // a path below the root; prepare is moved to "moved"
+		isPolled        bool
+	}{
+		"file":            {remove: "run/socket"},
+		"directory":       {remove: "lib/state"},
+		"moved directory": {prepare: "lib/state", remove: "moved"},
+		"moved parent":    {prepare: "lib", remove: "moved"},
+		"without a watch": {remove: "run/socket", isPolled: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			path := filepath.Join(t.TempDir(), "dir", "file")
-			err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600), os.WriteFile(path+".other", nil, 0o600))
-			if err != nil {
-				t.Fatal(err)
+			root := t.TempDir()
+			at := func(path string) string { return filepath.Join(root, path) }
+			check(t, errors.Join(os.MkdirAll(at("lib/state"), 0o700), os.MkdirAll(at("run/other"), 0o700)))
+			check(t, errors.Join(os.WriteFile(at("run/socket"), nil, 0o600), os.Symlink("lib/state", at("link"))))
+			w, err := watchRemoval(at("run/socket"), at("link"))
+			check(t, err)
+			defer w.events.Close()
+			if c.isPolled {
+				w.events = nil
 			}
-			timeout := time.Second
-			if test.isRemoved {
-				timeout = recheckPeriod / 2
+			done := make(chan error, 1)
+			go func() { done <- w.wait() }()
+			check(t, os.Remove(at("run/other")))
+			if c.prepare != "" {
+				check(t, os.Rename(at(c.prepare), at("moved")))
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), timeout)
-			defer cancel()
-			watching := &watchedContext{Context: ctx, started: make(chan struct{}, 1)}
-			done := make(chan error)
-			go func() { done <- Wait(watching, path) }()
-			<-watching.started
-			if err := test.change(path); err != nil {
-				t.Fatal(err)
+			select {
+			case err := <-done:
+				t.Fatalf("returned %v before the removal", err)
+			case <-time.After(100 * time.Millisecond):
 			}
-			if err := <-done; (err == nil) != test.isRemoved {
-				t.Errorf("Wait returned %v, want a removal: %t", err, test.isRemoved)
+			check(t, os.RemoveAll(at(c.remove)))
+			select {
+			case err := <-done:
+				check(t, err)
+			case <-time.After(20 * time.Second):
+				t.Fatal("the removal was not noticed")
 			}
 		})
-	}
-}
-
-// watchedContext reports its first use, by which time Wait has seen the original file.
-type watchedContext struct {
-	context.Context
-
-	started chan struct{}
-}
-
-func (c *watchedContext) Done() <-chan struct{} {
-	select {
-	case c.started <- struct{}{}:
-	default:
-	}
-	return c.Context.Done()
-}
-
-func TestWaitForMissingFile(t *testing.T) {
-	if err := Wait(t.Context(), filepath.Join(t.TempDir(), "missing")); err != nil {
-		t.Error(err)
 	}
 }

@@ -83,7 +83,7 @@ func ListenUnix(path string) (net.Listener, error) {
 	}
 	// The state directory is locked, so a socket that nobody answers on is one
 	// that a dead daemon left behind; one that answers belongs to another.
-	if conn, err := net.DialTimeout("unix", path, time.Second); err == nil {
+	if conn, err := net.Dial("unix", path); err == nil { // it never waits
 		conn.Close()
 		return nil, apierr.Precondition("socket %s is in use by another process: choose another one with --socket", path)
 	}

@@ -191,8 +191,9 @@ func refuseLocal(f *command.Flags, h command.Host) error {
 
 func answers(socket string) bool { return dialSocket(socket) == nil }
 
+// dialSocket has no timeout. The attempt never waits, so one could only expire because this process is slow.
 func dialSocket(socket string) error {
-	c, err := net.DialTimeout("unix", socket, time.Second)
+	c, err := net.Dial("unix", socket)
 	if err != nil {
 		return err
 	}
