@@ -1,4 +1,5 @@
-package ingress
+// Package removal waits for the removal of a file, which tells a helper process to exit.
+package removal
 
 import (
 	"errors"
@@ -10,18 +11,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// removalPoll applies if the kernel refuses a watch, or a file has left its watched directory.
-const removalPoll = 500 * time.Millisecond
+// pollPeriod applies if the kernel refuses a watch, or a file has left its watched directory.
+const pollPeriod = 500 * time.Millisecond
 
-// removalWatch notices that one of some files is removed. Unlike package removal, it holds them open,
+// Watch notices that one of some files is removed. It holds them open,
 // so that it works in a process that may no longer look up their paths. It lasts as long as the process.
-type removalWatch struct {
+type Watch struct {
 	paths  map[int]string // by descriptor, without symbolic links
 	events *os.File       // nil: poll
 }
 
-func watchRemoval(paths ...string) (*removalWatch, error) {
-	w := &removalWatch{paths: map[int]string{}}
+// New opens the files or directories at paths.
+func New(paths ...string) (*Watch, error) {
+	w := &Watch{paths: map[int]string{}}
 	for _, path := range paths {
 		fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
 		if err != nil {
@@ -40,7 +42,7 @@ func currentPath(fd int) string {
 }
 
 // subscribe returns nil if the kernel refuses, as it does when a user has too many watches.
-func (w *removalWatch) subscribe() *os.File {
+func (w *Watch) subscribe() *os.File {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if err != nil {
 		return nil
@@ -57,8 +59,8 @@ func (w *removalWatch) subscribe() *os.File {
 	return events
 }
 
-// wait returns nil once a file has been removed.
-func (w *removalWatch) wait() error {
+// Wait returns nil once a file has been removed.
+func (w *Watch) Wait() error {
 	for {
 		isWatched := w.events != nil
 		for fd, path := range w.paths {
@@ -69,13 +71,13 @@ func (w *removalWatch) wait() error {
 			isWatched = isWatched && currentPath(fd) == path
 		}
 		if !isWatched || w.awaitEvent() != nil {
-			<-time.After(removalPoll)
+			<-time.After(pollPeriod)
 		}
 	}
 }
 
-// awaitEvent discards the events, because wait looks at the files themselves.
-func (w *removalWatch) awaitEvent() error {
+// awaitEvent discards the events, because Wait looks at the files themselves.
+func (w *Watch) awaitEvent() error {
 	_, err := w.events.Read(make([]byte, unix.SizeofInotifyEvent+unix.NAME_MAX+1))
 	return err
 }

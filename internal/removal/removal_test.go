@@ -1,4 +1,4 @@
-package ingress
+package removal
 
 import (
 	"errors"
@@ -31,14 +31,14 @@ func TestRemovalIsNoticed(t *testing.T) {
 			at := func(path string) string { return filepath.Join(root, path) }
 			check(t, errors.Join(os.MkdirAll(at("lib/state"), 0o700), os.MkdirAll(at("run/other"), 0o700)))
 			check(t, errors.Join(os.WriteFile(at("run/socket"), nil, 0o600), os.Symlink("lib/state", at("link"))))
-			w, err := watchRemoval(at("run/socket"), at("link"))
+			w, err := New(at("run/socket"), at("link"))
 			check(t, err)
 			defer w.events.Close()
 			if c.isPolled {
 				w.events = nil
 			}
 			done := make(chan error, 1)
-			go func() { done <- w.wait() }()
+			go func() { done <- w.Wait() }()
 			check(t, os.Remove(at("run/other")))
 			if c.prepare != "" {
 				check(t, os.Rename(at(c.prepare), at("moved")))

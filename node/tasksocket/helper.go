@@ -39,11 +39,13 @@ func RunHelper(args []string) (isHelper bool, err error) {
 	if !ok {
 		return true, errors.Join(errors.New("only the daemon can start the socket helper"), err)
 	}
+	files, err := removal.New(filepath.Join(dir, helperSocket), helperDir)
+	if err != nil {
+		return true, err
+	}
 	exit := make(chan error)
 	go func() { exit <- handOver(control, dir) }() // these goroutines end with the process
-	for _, path := range []string{filepath.Join(dir, helperSocket), helperDir} {
-		go func() { exit <- removal.Wait(context.Background(), path) }()
-	}
+	go func() { exit <- files.Wait() }()
 	return true, <-exit
 }
 

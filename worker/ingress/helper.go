@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/backoff"
 	"shoal/internal/helperproc"
+	"shoal/internal/removal"
 	"shoal/internal/wakeup"
 	"shoal/worker/ingress/proxy"
 )
@@ -76,11 +77,11 @@ func (h *helper) run(a arguments) error {
 	if err != nil {
 		return err
 	}
-	removal, err := watchRemoval(a.Socket, a.StateDir) // only root can look up the paths
+	files, err := removal.New(a.Socket, a.StateDir) // only root can look up the paths
 	if err != nil {
 		return err
 	}
-	go func() { h.exit <- removal.wait() }()
+	go func() { h.exit <- files.Wait() }()
 	if err := helperproc.DropPrivileges(); err != nil {
 		return err
 	}
