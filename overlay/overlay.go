@@ -149,7 +149,13 @@ func (p *Plane) Run(ctx context.Context) error {
 	notify := func() { wakeup.Send(p.damaged) }
 	g.Go(func() error { return p.parts.links.Watch(ctx, notify) })
 	rules := make(chan struct{}, 1)
-	g.Go(func() error { return p.parts.filter.Watch(ctx, func() { notify(); wakeup.Send(rules) }) })
+	onRules := func() {
+		notify()
+		if p.parts.filter.FirewallChanged() {
+			wakeup.Send(rules)
+		}
+	}
+	g.Go(func() error { return p.parts.filter.Watch(ctx, onRules) })
 	p.prepareHost(ctx)
 	g.Go(func() error { return p.keepFirewall(ctx, rules) })
 	g.Go(func() error { return p.parts.filter.ResetFlows(ctx) })

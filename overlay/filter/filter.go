@@ -35,6 +35,8 @@ type Filter struct {
 	handovers  *handovers
 	tampered   atomic.Bool // Watch has seen another program change our tables
 
+	firewallChanged atomic.Bool // see FirewallChanged
+
 	// mu is held while the rules change. It guards ports, want and clean for ResetUDPFlows.
 	mu    sync.Mutex
 	want  Want

@@ -18,6 +18,9 @@ func (f *Filter) Watch(ctx context.Context, notify func()) error {
 	return nlwatch.Repeat(ctx, f.log, f.watchOnce, notify)
 }
 
+// FirewallChanged reports whether a change since the last call may have affected the exceptions in the host's firewall.
+func (f *Filter) FirewallChanged() bool { return f.firewallChanged.Swap(false) }
+
 // Generation returns a number that changes with every change to nftables, by any program.
 func Generation() (uint32, error) { return generation() }
 
@@ -32,6 +35,7 @@ func (f *Filter) watchOnce(ctx context.Context, notify func()) error {
 		return fmt.Errorf("nftables: subscribe: %w", err)
 	}
 	self := strings.TrimSuffix(string(comm), "\n")
+	defer f.firewallChanged.Store(true) // events may have been lost
 	var current transaction
 	return nlwatch.Receive(ctx, socket, func(messages []syscall.NetlinkMessage) {
 		for _, m := range messages {
@@ -43,6 +47,9 @@ func (f *Filter) watchOnce(ctx context.Context, notify func()) error {
 			program := attr(m.Data, unix.NFTA_GEN_PROC_NAME)
 			if current.changesOurs && program != self && program != "" {
 				f.tampered.Store(true)
+			}
+			if current.changesFirewall && program != self {
+				f.firewallChanged.Store(true)
 			}
 			if current.mayHarm && program != self {
 				notify()
@@ -56,6 +63,8 @@ func (f *Filter) watchOnce(ctx context.Context, notify func()) error {
 type transaction struct {
 	changesOurs bool // a table of this package
 	mayHarm     bool // also the exceptions in the host's firewall
+	// changesFirewall leaves out the rules that the engine adds and removes for each network and published port.
+	changesFirewall bool
 }
 
 func (t *transaction) add(m syscall.NetlinkMessage) {
@@ -64,4 +73,12 @@ func (t *transaction) add(m syscall.NetlinkMessage) {
 	appended := table == "raw" && m.Header.Type == subsystem|unix.NFT_MSG_NEWRULE && m.Header.Flags&unix.NLM_F_APPEND != 0
 	t.changesOurs = t.changesOurs || table == TableName || table == ZonesName
 	t.mayHarm = t.mayHarm || !appended
+	t.changesFirewall = t.changesFirewall || !appended && !isEngineRule(m, table)
+}
+
+func isEngineRule(m syscall.NetlinkMessage, table string) bool {
+	isRule := m.Header.Type == subsystem|unix.NFT_MSG_NEWRULE || m.Header.Type == subsystem|unix.NFT_MSG_DELRULE
+	chain := attr(m.Data, unix.NFTA_RULE_CHAIN)
+	isEngineChain := strings.HasPrefix(chain, "DOCKER") && chain != "DOCKER-USER"
+	return isRule && (isEngineChain || table == "nat" && chain == "POSTROUTING")
 }

@@ -60,4 +60,17 @@ func TestWatchTellsOwnChangesFromDamage(t *testing.T) {
 	if n := damage(); n > 0 {
 		t.Errorf("%d notifications of own changes", n)
 	}
+
+	changesFirewall := func(command string) bool {
+		y.run(command)
+		<-notified
+		return f.FirewallChanged()
+	}
+	changesFirewall("nft add table ip filter")
+	for chain, want := range map[string]bool{"DOCKER-FORWARD": false, "DOCKER-USER": true, "FORWARD": true} {
+		changesFirewall("nft add chain ip filter " + chain)
+		if got := changesFirewall("nft insert rule ip filter " + chain + " accept"); got != want {
+			t.Errorf("a rule in %s changes the firewall: %t, want %t", chain, got, want)
+		}
+	}
 }
