@@ -3,7 +3,6 @@ package tunnel
 import (
 	"os"
 	"time"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 	"golang.zx2c4.com/wireguard/conn"
@@ -24,17 +23,9 @@ func (r *readBuffers) release(buffers [][]byte) {
 	}
 	r.releasedAt = time.Now()
 	for _, buffer := range buffers {
-		_ = unix.Madvise(wholePages(buffer), unix.MADV_DONTNEED) // at worst, the memory stays
+		wholePages := buffer[:len(buffer)-len(buffer)%os.Getpagesize()]
+		_ = unix.Madvise(wholePages, unix.MADV_DONTNEED) // it refuses a buffer that starts within a page
 	}
-}
-
-// wholePages returns the part of a buffer that shares no page with other data.
-func wholePages(buffer []byte) []byte {
-	page := os.Getpagesize()
-	address := uintptr(unsafe.Pointer(unsafe.SliceData(buffer)))
-	start := min(int(-address%uintptr(page)), len(buffer))
-	pages := (len(buffer) - start) / page
-	return buffer[start : start+pages*page]
 }
 
 func releasingReceiver(receive conn.ReceiveFunc) conn.ReceiveFunc {

@@ -4,17 +4,24 @@ import (
 	"bytes"
 	"os"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestReleaseTouchesOnlyItsBuffers(t *testing.T) {
 	page := os.Getpagesize()
-	for _, bounds := range [][2]int{{0, 4 * page}, {1, 4*page + 1}, {page - 1, 3*page - 1}, {5, 10}, {7, 7}} {
-		memory := bytes.Repeat([]byte{1}, 16*page)
-		buffer := memory[bounds[0]:bounds[1]]
+	memory, err := unix.Mmap(-1, 0, 8*page, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Munmap(memory) //nolint:errcheck // nothing is kept in it
+	for _, test := range []struct{ from, to, want int }{{page, 4 * page, 3 * page}, {0, 4*page - 1, 3 * page}, {1, 4 * page, 0}, {0, 10, 0}} {
+		copy(memory, bytes.Repeat([]byte{1}, len(memory)))
+		buffer := memory[test.from:test.to]
 		new(readBuffers).release([][]byte{buffer})
-		released := bytes.Count(buffer, []byte{0})
-		if bytes.Count(memory, []byte{0}) != released || released <= len(buffer)-2*page {
-			t.Errorf("buffer %v: %d of its bytes were released, and %d in all", bounds, released, bytes.Count(memory, []byte{0}))
+		inside := bytes.Count(buffer, []byte{0})
+		if all := bytes.Count(memory, []byte{0}); inside != test.want || all != test.want {
+			t.Errorf("%+v: %d of its bytes were released, and %d in all", test, inside, all)
 		}
 	}
 }
