@@ -10,7 +10,8 @@ import (
 func TestMemoryIsReleasedOnlyWhileTheHeapIsSmall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer releaseMemory(t.Context())()
-		releasesInOnePeriod := func() uint32 {
+		releasesInOnePeriod := func(garbageBytes int) uint32 {
+			runtime.KeepAlive(make([]byte, garbageBytes))
 			var before, after runtime.MemStats
 			runtime.GC()
 			runtime.ReadMemStats(&before)
@@ -19,11 +20,14 @@ func TestMemoryIsReleasedOnlyWhileTheHeapIsSmall(t *testing.T) {
 			runtime.ReadMemStats(&after)
 			return after.NumForcedGC - before.NumForcedGC
 		}
-		if got := releasesInOnePeriod(); got != 1 {
+		if got := releasesInOnePeriod(minGarbage); got != 1 {
 			t.Errorf("%d releases with a small heap, want 1", got)
 		}
-		large := make([]byte, maxReleasedHeap)
-		if got := releasesInOnePeriod(); got != 0 {
+		if got := releasesInOnePeriod(0); got != 0 {
+			t.Errorf("%d releases without garbage, want none", got)
+		}
+		large := make([]*int, maxScannedHeap/4) // pointers have at least 4 bytes
+		if got := releasesInOnePeriod(minGarbage); got != 0 {
 			t.Errorf("%d releases with a large heap, want none", got)
 		}
 		runtime.KeepAlive(large)
