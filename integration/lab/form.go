@@ -64,10 +64,14 @@ func (l *Lab) FormSwarm(ctx context.Context, managers int) error {
 	})
 }
 
+// joinsAtOnce keeps a large lab from starving the commands of released versions, which allow their daemon one second.
+const joinsAtOnce = 10
+
 // joinAll joins every host but the first: managers one by one, because each
 // changes the quorum, then the workers together.
 func (l *Lab) joinAll(managers int, join func(h *Host, role string) error) error {
 	var workers errgroup.Group
+	workers.SetLimit(joinsAtOnce)
 	for i, h := range l.hosts[1:] {
 		if i+1 < managers {
 			if err := join(h, "manager"); err != nil {

@@ -15,7 +15,6 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client"
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sys/unix"
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
@@ -204,13 +203,11 @@ func idleLeaderCPU(b *testing.B, s *harness.Site) time.Duration {
 	return cpuTime(b, process) - before
 }
 
-// cpuTime is more precise than the clock ticks in /proc/PID/stat.
 func cpuTime(b *testing.B, p *lab.Process) time.Duration {
 	b.Helper()
-	const schedulerClock = 2 // CPUCLOCK_SCHED, as in clock_getcpuclockid(3)
-	var used unix.Timespec
-	harness.Must(b, unix.ClockGettime(int32(^p.PID()<<3|schedulerClock), &used))
-	return time.Duration(used.Nano())
+	used, err := harness.CPUTime(p.PID())
+	harness.Must(b, err)
+	return used
 }
 
 // runOnEngines starts containers, eight at a time on each engine, and removes them after the clock has stopped.
