@@ -13,8 +13,8 @@ func TestOnlyLearnedNeighboursAreIgnored(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer unix.Close(fds[0]) //nolint:errcheck // nothing is kept in it
-	defer unix.Close(fds[1]) //nolint:errcheck // likewise
+	defer unix.Close(fds[0])
+	defer unix.Close(fds[1])
 	if err := ignoreLearnedNeighbours(fds[1]); err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ func TestReleaseTouchesOnlyItsBuffers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer unix.Munmap(memory) //nolint:errcheck // nothing is kept in it
+	defer unix.Munmap(memory)
 	for _, test := range []struct{ from, to, want int }{{page, 4 * page, 3 * page}, {0, 4*page - 1, 3 * page}, {1, 4 * page, 0}, {0, 10, 0}} {
 		copy(memory, bytes.Repeat([]byte{1}, len(memory)))
 		buffer := memory[test.from:test.to]

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -72,7 +73,7 @@ func (e *Engine) watchFacts(ctx context.Context, since string) {
 		e.facts.invalidate(true)
 		select {
 		case <-messages:
-		case <-errs:
+		case <-errs: //nolint:errcheck // Watch reports a lost engine, and Describe works without the cache
 			return
 		}
 	}
@@ -85,11 +86,11 @@ func hostFingerprint() string {
 	processors, _ := os.ReadFile("/sys/devices/system/cpu/online")
 	memory, _ := os.ReadFile("/proc/meminfo")
 	totalMemory, _, _ := bytes.Cut(memory, []byte("\n"))
-	fingerprint := fmt.Sprintf("%s %s %s", hostname, processors, totalMemory)
+	parts := []string{hostname, string(processors), string(totalMemory)}
 	for _, dir := range []string{"/run/docker/plugins", "/etc/docker/plugins", "/usr/lib/docker/plugins"} {
 		if info, err := os.Stat(dir); err == nil {
-			fingerprint += info.ModTime().String()
+			parts = append(parts, info.ModTime().String())
 		}
 	}
-	return fingerprint
+	return strings.Join(parts, " ")
 }
