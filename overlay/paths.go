@@ -120,9 +120,11 @@ func (p *parts) steeredTunnel() *tunnel.Want {
 	return &want
 }
 
-// steer runs in every tick of the probes.
+// steer runs in every tick of the probes. It skips a tick rather than hold them up during a long change.
 func (p *Plane) steer() {
-	p.working.Lock()
+	if !p.working.TryLock() {
+		return
+	}
 	defer p.working.Unlock()
 	if err := p.parts.steer(); err != nil {
 		p.log.Debug("failed to change the route of a tunnel", "error", err) // the next audit repairs and reports it

@@ -17,6 +17,7 @@ func (t *Tracker) Probes(now time.Time) (due []netip.Addr) {
 		addr := t.targets[t.nextTarget]
 		if e := t.evidence[addr]; t.isDue(e, now) {
 			e.probedAt = now
+			e.unanswered++
 			due = append(due, addr)
 		}
 		if len(due) == maxProbesPerTick {

@@ -104,6 +104,13 @@ func TestLostPacketsDoNotBreakAPath(t *testing.T) {
 	}
 }
 
+func TestStalledNodesDoNotBlameThePath(t *testing.T) {
+	p := newPair()
+	p.wantWorking(t, 15)
+	p.now = p.now.Add(time.Minute)
+	p.wantWorking(t, 15)
+}
+
 func TestCutIsFoundAndHealed(t *testing.T) {
 	ticksUntil := func(p *pair, broken int) (ticks int) {
 		for ticks = 1; p.tick() != broken && ticks < 60; ticks++ {

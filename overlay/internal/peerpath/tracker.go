@@ -23,6 +23,8 @@ const (
 	maxProbesPerTick = 50
 	// silentRounds is how many rounds an address may miss.
 	silentRounds = 3
+	// minUnanswered keeps a node that was too busy to probe from blaming its peers for the silence.
+	minUnanswered = 2
 )
 
 // Peer is another node.
@@ -70,6 +72,7 @@ type evidence struct {
 	repliedAt         time.Time // of the last reply to a probe of this node
 	relievedAt        time.Time // askedAt, if that probe has made one of this node unnecessary
 	waitsLonger       bool
+	unanswered        int // probes since confirmedAt
 }
 
 // Set replaces the peers, and keeps what is known of those that stay.
@@ -122,6 +125,7 @@ func (t *Tracker) Heard(from netip.Addr, confirms bool, now time.Time) {
 	e.heardAt = now
 	if confirms {
 		e.confirmedAt = now
+		e.unanswered = 0
 	}
 }
 
@@ -167,7 +171,7 @@ func (t *Tracker) Broken(now time.Time) (nodeIDs []string) {
 	defer t.mu.Unlock()
 	for _, p := range t.peers {
 		e := t.evidence[p.dataAddr()]
-		if e == nil || e.heardAt.IsZero() {
+		if e == nil || e.heardAt.IsZero() || e.unanswered < minUnanswered {
 			continue
 		}
 		if min(now.Sub(e.confirmedAt), now.Sub(e.addedAt)) >= t.silenceLimit() {
@@ -235,5 +239,7 @@ func (t *Tracker) isHeard(addr netip.Addr, now time.Time) bool {
 
 // isSilent differs from !isHeard for an address that is new.
 func (t *Tracker) isSilent(addr netip.Addr, now time.Time) bool {
-	return !t.isHeard(addr, now) && now.Sub(t.evidence[addr].addedAt) >= t.silenceLimit()
+	e := t.evidence[addr]
+	wasProbed := e.unanswered >= minUnanswered && now.Sub(e.addedAt) >= t.silenceLimit()
+	return wasProbed && !t.isHeard(addr, now)
 }

@@ -226,7 +226,10 @@ func TestBrokenPaths(t *testing.T) {
 	if got := tracker.Broken(now); len(got) > 0 {
 		t.Errorf("new peers %q are broken", got)
 	}
-	now = now.Add(tracker.silenceLimit())
+	for range tracker.silenceLimit() / Tick {
+		now = now.Add(Tick)
+		tracker.Probes(now)
+	}
 	tracker.Heard(peers[0].Mesh, true, now)
 	tracker.Heard(peers[1].Mesh, false, now)
 	if got, want := tracker.Broken(now), []string{"one way", "was heard"}; !slices.Equal(got, want) {
