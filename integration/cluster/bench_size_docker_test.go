@@ -70,11 +70,19 @@ func measureCluster(b *testing.B, hosts int, form func(b *testing.B, hosts, mana
 	memoryBefore := harness.MachineAnonymous(b)
 	s := form(b, hosts, managers)
 	workers := s.Hosts()[managers:]
+	for _, h := range s.Hosts()[:managers] {
+		if s.Swarm {
+			h.Engine().Favor()
+		} else {
+			h.Daemon().Favor()
+		}
+	}
 	cost.globalStart = startGlobalServices(b, s)
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(cost.globalStart.Seconds(), "s-start")
 
 	cost.idle = measureIdle(b, s, workers, memoryBefore)
+	b.Logf("idle: %+v", cost.idle) // a later failure discards the metrics
 	b.ReportMetric(cost.idle.cpu, "%core")
 	b.ReportMetric(cost.idle.memory, "MiB/host")
 	b.ReportMetric(cost.idle.workerCPU, "%core-worker")
@@ -83,6 +91,7 @@ func measureCluster(b *testing.B, hosts int, form func(b *testing.B, hosts, mana
 		return cost
 	}
 	harness.Shoal(b, s.Host(1), "update", "--encrypt", "all")
+	awaitQuiet(b)
 	harness.Shoal(b, s.Host(1), "service", "update", "-q", "--no-resolve-image", "--route-add", "web.test:8080,tls=off", "web")
 	for _, h := range s.Hosts() {
 		harness.WaitFor(b, "the route on "+h.Name, func() (string, bool) {

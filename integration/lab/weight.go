@@ -1,9 +1,20 @@
 package lab
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 )
+
+// Favor gives a process that the lab has started about nine times the default CPU weight, where the kernel allows that.
+//
+// When 50 hosts start containers at once, an equal share of two cores is less than a manager needs while it is idle.
+// On its own host, it would compete only with that host's containers.
+func (p *Process) Favor() {
+	if err := os.WriteFile(fmt.Sprintf("/proc/%d/autogroup", p.PID()), []byte("-10"), 0o600); err != nil {
+		p.h.lab.log.Warn("the process keeps the default CPU weight", "error", err)
+	}
+}
 
 // favorContainers gives the lab's containers eight times the default CPU weight, where the kernel allows that.
 //
