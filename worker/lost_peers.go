@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/api/assignment"
+	"shoal/internal/backoff"
 	"shoal/internal/tick"
 )
 
@@ -68,7 +69,7 @@ func (l *lostPeers) interval(now time.Time) time.Duration {
 // avoidLostPeers keeps the network's set of lost peers current until ctx ends.
 func (w *Worker) avoidLostPeers(ctx context.Context) error {
 	peers := lostPeers{self: w.cfg.NodeID, alive: w.cfg.PeerAlive}
-	for pause := gossipJoinTime; tick.Wait(ctx, pause) == nil; pause = peers.interval(time.Now()) {
+	for err := backoff.Pause(ctx, gossipJoinTime); err == nil; err = tick.Wait(ctx, peers.interval(time.Now())) {
 		known := w.network.Known()
 		if known != nil && peers.update(known.Peers, w.brokenPaths(), w.hasSession.Load(), time.Now()) {
 			w.log.Info("traffic avoids unreachable peers", "peers", slices.Sorted(maps.Keys(peers.lost)))
