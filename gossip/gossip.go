@@ -156,7 +156,7 @@ func (g *Gossip) settings(c Config) (*memberlist.Config, prometheus.Counter, err
 	if c.BindAddr == "" {
 		c.BindAddr = net.IPv4zero.String()
 	}
-	bounded, err := listen(c.BindAddr, c.BindPort, c.Label, s.Logger, refused)
+	bounded, err := listen(c.BindAddr, c.BindPort, c.Label, c.Log, refused)
 	if err != nil {
 		return nil, nil, err
 	}

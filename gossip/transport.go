@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
+	"log/slog"
 	"math"
 	"net"
 	"sync"
@@ -32,13 +32,13 @@ type bounded struct {
 	streams chan net.Conn
 	slots   chan struct{}
 	refused prometheus.Counter
-	log     *log.Logger
+	log     *slog.Logger
 	stop    chan struct{}
 	once    sync.Once
 	done    sync.WaitGroup
 }
 
-func listen(addr string, port int, label string, logger *log.Logger, refused prometheus.Counter) (*bounded, error) {
+func listen(addr string, port int, label string, log *slog.Logger, refused prometheus.Counter) (*bounded, error) {
 	bound, err := bind(net.ParseIP(addr), port)
 	if err != nil {
 		return nil, fmt.Errorf("listen for gossip: %w", err)
@@ -50,7 +50,7 @@ func listen(addr string, port int, label string, logger *log.Logger, refused pro
 		streams: make(chan net.Conn),
 		slots:   make(chan struct{}, limit.GossipStreams),
 		refused: refused,
-		log:     logger,
+		log:     log,
 		stop:    make(chan struct{}),
 	}
 	b.done.Go(b.admit)
@@ -113,9 +113,9 @@ func (b *bounded) recoverFrom(err error) bool {
 	if errors.Is(err, net.ErrClosed) {
 		return false
 	}
-	b.log.Printf("[ERR] memberlist: Error receiving: %v", err)
+	b.log.Warn("failed to receive gossip", "error", err)
 	select {
-	case <-time.After(100 * time.Millisecond):
+	case <-time.After(time.Second):
 		return true
 	case <-b.stop:
 		return false
