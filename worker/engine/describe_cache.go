@@ -30,7 +30,7 @@ type factsCache struct {
 	isWatched bool
 	changes   int // counts the events, and the starts and ends of the watch
 
-	facts  facts
+	facts  *facts
 	key    string
 	readAt time.Time
 }
@@ -43,7 +43,7 @@ func (c *factsCache) get(fingerprint string, read func() (facts, error)) (facts,
 	cached := c.facts
 	c.mu.Unlock()
 	if isCurrent {
-		return cached, nil
+		return *cached, nil
 	}
 	fresh, err := read()
 	if err != nil {
@@ -51,7 +51,7 @@ func (c *factsCache) get(fingerprint string, read func() (facts, error)) (facts,
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.facts = fresh
+	c.facts = &fresh
 	c.key = key
 	c.readAt = time.Now()
 	return fresh, nil
