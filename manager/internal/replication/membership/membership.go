@@ -80,14 +80,14 @@ func (m *Membership) Run(ctx context.Context) error {
 			m.logStep(step, err, said)
 		}
 		m.waits.Store(&waits)
-		wait := membershipRest
+		wait := tick.Until(time.Now(), membershipRest)
 		if len(steps) > 0 {
 			wait = membershipEvery
 		}
 		select {
 		case <-changed:
 		case <-m.emptied:
-		case <-tick.After(wait):
+		case <-time.After(wait):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
