@@ -2,11 +2,13 @@ package filter
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"os"
 	"strings"
 	"syscall"
 
+	"github.com/google/nftables/expr"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
@@ -69,11 +71,38 @@ type transaction struct {
 
 func (t *transaction) add(m syscall.NetlinkMessage) {
 	table := attr(m.Data, unix.NFTA_TABLE_NAME) // every kind of object has it as its first attribute
-	// The engine appends such a rule for each container. It cannot precede an exception.
-	appended := table == "raw" && m.Header.Type == subsystem|unix.NFT_MSG_NEWRULE && m.Header.Flags&unix.NLM_F_APPEND != 0
+	isRoutine := table == "raw" && isContainerRule(m)
 	t.changesOurs = t.changesOurs || table == TableName || table == ZonesName
-	t.mayHarm = t.mayHarm || !appended
-	t.changesFirewall = t.changesFirewall || !appended && !isEngineRule(m, table)
+	t.mayHarm = t.mayHarm || !isRoutine
+	t.changesFirewall = t.changesFirewall || !isRoutine && !isEngineRule(m, table)
+}
+
+// isContainerRule matches what the engine does in the raw table for each container: it appends a rule, which cannot
+// precede an exception, and later deletes that rule, which drops packets and so is no exception.
+func isContainerRule(m syscall.NetlinkMessage) bool {
+	switch m.Header.Type {
+	case subsystem | unix.NFT_MSG_NEWRULE:
+		return m.Header.Flags&unix.NLM_F_APPEND != 0
+	case subsystem | unix.NFT_MSG_DELRULE:
+		return drops(attrBytes(m.Data, unix.NFTA_RULE_EXPRESSIONS))
+	default:
+		return false
+	}
+}
+
+// drops reports whether the last of a rule's expressions is the verdict drop.
+func drops(expressions []byte) bool {
+	list, err := nl.ParseRouteAttr(expressions)
+	if err != nil || len(list) == 0 {
+		return false
+	}
+	last := list[len(list)-1].Value
+	if string(attrOf(last, unix.NFTA_EXPR_NAME)) != "immediate\x00" {
+		return false
+	}
+	data := attrOf(attrOf(last, unix.NFTA_EXPR_DATA), unix.NFTA_IMMEDIATE_DATA)
+	code := attrOf(attrOf(data, unix.NFTA_DATA_VERDICT), unix.NFTA_VERDICT_CODE)
+	return len(code) == 4 && expr.VerdictKind(binary.BigEndian.Uint32(code)) == expr.VerdictDrop
 }
 
 func isEngineRule(m syscall.NetlinkMessage, table string) bool {

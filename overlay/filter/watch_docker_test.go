@@ -73,4 +73,14 @@ func TestWatchTellsOwnChangesFromDamage(t *testing.T) {
 			t.Errorf("a rule in %s changes the firewall: %t, want %t", chain, got, want)
 		}
 	}
+
+	changesFirewall("nft add table ip raw")
+	changesFirewall("nft add chain ip raw PREROUTING")
+	for verdict, want := range map[string]bool{"drop": false, "accept": true} {
+		y.run("nft add rule ip raw PREROUTING ip daddr 172.17.0.2 counter " + verdict)
+		y.run("nft flush chain ip raw PREROUTING")
+		if got := changesFirewall("nft add rule ip filter DOCKER-FORWARD accept"); got != want {
+			t.Errorf("deleting a raw rule with %s changes the firewall: %t, want %t", verdict, got, want)
+		}
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 	"syscall"
 
 	"shoal/overlay/internal/nlwatch"
@@ -43,10 +42,11 @@ func (l *Links) subscribe() (*nl.NetlinkSocket, error) {
 }
 
 func (l *Links) listen(ctx context.Context, socket *nl.NetlinkSocket, notify func()) error {
+	containers := containerLinks{}
 	return nlwatch.Receive(ctx, socket, func(messages []syscall.NetlinkMessage) {
 		for _, m := range messages {
 			l.reflect(m.Header.Type, m.Data)
-			if l.concerns(m.Header.Type, m.Data) {
+			if !containers.isRoutine(m.Header.Type, m.Data) && l.concerns(m.Header.Type, m.Data) {
 				notify()
 				break
 			}
@@ -59,9 +59,6 @@ func (l *Links) listen(ctx context.Context, socket *nl.NetlinkSocket, notify fun
 // those that should be, which the kernel calls failed when it removes them.
 func (l *Links) concerns(kind uint16, data []byte) bool {
 	switch kind {
-	case unix.RTM_NEWLINK, unix.RTM_DELLINK:
-		link, err := netlink.LinkDeserialize(nil, data)
-		return err != nil || !strings.HasPrefix(link.Attrs().Name, "veth") // the underlay's MTU matters too
 	case unix.RTM_NEWADDR: // the floating address is deprecated, and renewed every few seconds
 		return nl.DeserializeIfAddrmsg(data).Flags&unix.IFA_F_DEPRECATED == 0
 	case unix.RTM_NEWNEIGH, unix.RTM_DELNEIGH:
