@@ -11,12 +11,15 @@ import (
 
 // BenchmarkChangedLine deploys one changed line on top of a 300 MB image, and a changed variable, to three
 // replicas on three managers. It times the whole command with its build: on a manager, and from a pipeline
-// that has the addresses of all three.
+// that has the addresses of all three. Quick replaces all replicas at once and without a monitor period.
 func BenchmarkChangedLine(b *testing.B) {
 	const ballast = 300e6
 	s := harness.FormSite(b, 4, 3)
 	b.Run("Manager", func(b *testing.B) {
 		compareDeploys(b, newProject(b, s, s.Host(1), "direct", ballast, lineCompose))
+	})
+	b.Run("Quick", func(b *testing.B) {
+		compareDeploys(b, newProject(b, s, s.Host(1), "quick", ballast, lineCompose+quickUpdates))
 	})
 	b.Run("Pipeline", func(b *testing.B) {
 		p := newProject(b, s, s.Host(4), "piped", ballast, lineCompose)

@@ -32,7 +32,7 @@ const (
       replicas: 3
       placement: {constraints: [node.hostname != h4]}
 `
-	// quickUpdates keeps tests short. Benchmarks use the defaults.
+	// quickUpdates keeps tests short.
 	quickUpdates = "      update_config: {parallelism: 0, monitor: 1ms}\n"
 )
 
