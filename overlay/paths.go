@@ -140,6 +140,9 @@ func (p *Plane) currentPaths() *peerpath.Tracker {
 // PathReport returns the peers from which this node receives nothing.
 func (p *Plane) PathReport() assignment.PathReport { return p.currentPaths().Report(time.Now()) }
 
+// RetestPaths makes a full-size probe due on every path.
+func (p *Plane) RetestPaths() { p.parts.paths.RetestFullSize() }
+
 // ProbeManagers sends a probe to each manager, and returns what earlier probes have shown of the best data path to one.
 func (p *Plane) ProbeManagers() (receives, sends bool) {
 	p.parts.paths.PingManagers()

@@ -12,6 +12,9 @@ func (w *Worker) PathReport(_ http.ResponseWriter, r *http.Request) (assignment.
 	if w.plane == nil {
 		return assignment.PathReport{Encryption: w.FabricConfig(r.Context()).Encryption}, nil
 	}
+	if r.URL.Query().Has(assignment.ParamRetest) {
+		w.plane.RetestPaths()
+	}
 	return w.plane.PathReport(), nil
 }
 

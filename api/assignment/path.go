@@ -18,6 +18,9 @@ const (
 // PathsPath is where a node serves its PathReport to managers.
 const PathsPath = "/rpc/paths"
 
+// ParamRetest is a parameter of PathsPath. The node then sends its next full-size probes at once, for a later report.
+const ParamRetest = "retest"
+
 // PathReport says which peers a node does not receive packets from.
 type PathReport struct {
 	// Encryption is the step that is in effect on the node.

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"shoal/api"
-	"shoal/internal/natural"
 )
 
 // maxNamed is how many nodes or checks a line of findings names.
@@ -18,6 +17,9 @@ const maxNamed = 3
 func writeDiagnosisSummary(out io.Writer, d api.Diagnosis) {
 	reached := slices.DeleteFunc(slices.Clone(d.Nodes), func(n api.NodeHealth) bool { return !n.Reached })
 	fmt.Fprintf(out, "Checked %d of %d nodes, and %d paths between them.\n", len(reached), len(d.Nodes), len(d.Pairs))
+	if len(d.Pairs) < len(reached)*(len(reached)-1) {
+		fmt.Fprintln(out, "On the other paths, only container traffic was checked.")
+	}
 	if len(reached) > 0 {
 		worst := slices.MaxFunc(reached, func(a, b api.NodeHealth) int { return cmp.Compare(a.Offset.Abs(), b.Offset.Abs()) })
 		fmt.Fprintf(out, "  Largest clock offset: %+dms on %s\n", worst.Offset.Milliseconds(), worst.Name)
@@ -33,7 +35,8 @@ func writeDiagnosisSummary(out io.Writer, d api.Diagnosis) {
 }
 
 // groupFindings merges identical findings of several nodes, and many findings that have the same remedy.
-func groupFindings(d api.Diagnosis) (grouped []api.NodeFinding) {
+// It returns each remedy once.
+func groupFindings(d api.Diagnosis) (grouped []api.NodeFinding, remedies []string) {
 	cause := func(f api.NodeFinding) api.Finding {
 		if f.Remedy == "" {
 			return f.Finding
@@ -48,8 +51,11 @@ func groupFindings(d api.Diagnosis) (grouped []api.NodeFinding) {
 		for _, line := range lines {
 			grouped = append(grouped, mergeFindings(line))
 		}
+		if f := mergeFindings(sameCause); f.Remedy != "" {
+			remedies = append(remedies, fmt.Sprintf("%s, %s: %s", f.Node, f.Check, f.Remedy))
+		}
 	}
-	return grouped
+	return grouped, remedies
 }
 
 // groupBy keeps the order in which the keys first appear.
@@ -81,20 +87,18 @@ func mergeFindings(findings []api.NodeFinding) api.NodeFinding {
 	if len(details) > 1 {
 		merged.Detail = fmt.Sprintf("for example on %s: %s", merged.Node, merged.Detail)
 	}
-	merged.Node = mostFrequent(nodes)
-	merged.Check = mostFrequent(checks)
+	if pairs := pairsOf(findings); len(pairs) > 0 && len(checks) > 1 {
+		return describePairs(merged, pairs)
+	}
+	merged.Node = shorten(byFrequency(nodes), maxNamed)
+	merged.Check = shorten(byFrequency(checks), maxNamed)
 	return merged
 }
 
-func mostFrequent(counts map[string]int) string {
-	var names []string
-	for name := range counts {
-		names = append(names, name)
-	}
-	slices.SortFunc(names, func(a, b string) int { return cmp.Or(counts[b]-counts[a], natural.Compare(a, b)) })
-	text := strings.Join(names[:min(len(names), maxNamed)], ",")
-	if len(names) > maxNamed {
-		text += fmt.Sprintf(" and %d more", len(names)-maxNamed)
+func shorten(names []string, limit int) string {
+	text := strings.Join(names[:min(len(names), limit)], ",")
+	if len(names) > limit {
+		text += fmt.Sprintf(" and %d more", len(names)-limit)
 	}
 	return text
 }

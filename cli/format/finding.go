@@ -75,12 +75,9 @@ func WriteNodeFindings(out io.Writer, d api.Diagnosis) error {
 	fmt.Fprintln(out)
 	tw := table(out)
 	fmt.Fprintln(tw, "NODE\tCHECK\tLEVEL\tDETAIL")
-	var remedies []string
-	for _, f := range groupFindings(d) {
+	findings, remedies := groupFindings(d)
+	for _, f := range findings {
 		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", f.Node, f.Check, f.Level, f.Detail)
-		if f.Remedy != "" {
-			remedies = append(remedies, fmt.Sprintf("%s, %s: %s", f.Node, f.Check, f.Remedy))
-		}
 	}
 	if err := tw.Flush(); err != nil {
 		return err

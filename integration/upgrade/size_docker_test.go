@@ -61,7 +61,7 @@ func TestThirtyHosts(t *testing.T) {
 	c.lose(c.Leader(t, c.Host(1)))
 	c.lose(c.Hosts()[managers : managers+5]...)
 	c.checkNoneMarkedDown()
-	c.checkLossIsOneMessage()
+	c.checkCausesAreOneMessageEach()
 }
 
 func (c *largeCluster) running() []*lab.Host {
@@ -177,12 +177,18 @@ func (c *largeCluster) checkNoneMarkedDown() {
 	}
 }
 
-func (c *largeCluster) checkLossIsOneMessage() {
+// checkCausesAreOneMessageEach also closes a port just before, which the paths between doctor's groups must show.
+func (c *largeCluster) checkCausesAreOneMessageEach() {
+	others := len(c.running()) - 1
+	closed := c.running()[others]
+	harness.OnHost(c.t, closed, "iptables -I INPUT -p udp --dport 4789 -j DROP")
 	out, code := harness.ExitCode(c.t, c.manager(), "doctor")
 	c.t.Log(out)
 	if code != 1 || strings.Count(out, "cannot reach") != 1 {
 		c.t.Errorf("doctor exited with %d, want 1 and one line for all lost hosts", code)
 	}
+	harness.Contains(c.t, out, closed.Name+", paths: open port 4789/udp")
+	harness.Contains(c.t, out, fmt.Sprintf("between %d pairs of nodes", others))
 }
 
 func (c *largeCluster) countInLogs(text string) (count int) {

@@ -41,17 +41,22 @@ func Examine(ctx context.Context, v *state.View, client *http.Client) (check.Dia
 	}
 	asked := nodes(v)
 	groups := groupsOf(v, asked)
+	findBetween := func(context.Context) ([]check.NodeFinding, error) { return nil, nil }
+	if len(groups) > 1 {
+		findBetween = watchBetween(ctx, v, client, groups).findings
+	}
 	rounds := noderpc.Fanout[[]check.Asked]{Nodes: groups, AtOnce: divideUp(len(groups), maxRounds)}
 	err := rounds.Run(ctx, func(ctx context.Context, group []check.Asked) error { return examineGroup(ctx, v, client, group) })
 	if err != nil {
 		return check.Diagnosis{}, err
 	}
+	brokenPaths, err := findBetween(ctx)
+	if err != nil {
+		return check.Diagnosis{}, err
+	}
 	slices.SortFunc(asked, func(a, b check.Asked) int { return strings.Compare(a.NodeID, b.NodeID) })
 	diagnosis := check.Merge(asked)
-	if len(groups) > 1 {
-		diagnosis.Findings = append(brokenPaths(v), diagnosis.Findings...)
-	}
-	diagnosis.Findings = append(diagnosis.Findings, equalHostnames(v)...)
+	diagnosis.Findings = slices.Concat(brokenPaths, diagnosis.Findings, equalHostnames(v))
 	return diagnosis, nil
 }
 

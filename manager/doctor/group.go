@@ -5,7 +5,6 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/notify"
 	"shoal/overlay/check"
 	"shoal/raftstore/state"
 )
@@ -54,16 +53,4 @@ func peersOf(v *state.View, group []check.Asked) (peers []check.Peer) {
 		}
 	}
 	return peers
-}
-
-// brokenPaths returns what the nodes' own probes have found. They cover the paths between the groups.
-func brokenPaths(v *state.View) (found []check.NodeFinding) {
-	for stored := range v.Problems() {
-		p := stored.Problem
-		if p.Kind == notify.PathBroken {
-			finding := check.Finding{Check: "paths", Level: check.Bad, Detail: p.Summary, Remedy: p.Fix}
-			found = append(found, check.NodeFinding{Node: p.Object.Name, Finding: finding})
-		}
-	}
-	return found
 }

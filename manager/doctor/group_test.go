@@ -11,8 +11,6 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api"
-	"shoal/api/notify"
 	"shoal/overlay/check"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -41,9 +39,9 @@ func (c *countedNodes) add(n int) {
 }
 
 // largeCluster returns healthy nodes, of which the last three are managers.
-func largeCluster(size int, more ...state.Object) (*state.View, *countedNodes) {
+func largeCluster(size int) (*state.View, *countedNodes) {
 	nodes := &countedNodes{nodesAt: nodesAt{asked: map[string]check.Request{}, answers: map[string]func(check.Request) (int, any){}}}
-	objects := append(more, cluster())
+	objects := []state.Object{cluster()}
 	for i := range size {
 		n := node(fmt.Sprintf("n%04d", i), fmt.Sprintf("10.0.%d.%d:2377", i/256, i%256), "")
 		n.Role = swarm.NodeRoleWorker
@@ -73,20 +71,6 @@ func TestLoadDoesNotGrowWithTheCluster(t *testing.T) {
 				if peers := len(request.Peers); len(managers) != 3 || peers < 4 || peers >= maxGroup+3 {
 					t.Fatalf("%d nodes: %s tests %d peers, with %d managers", size, request.Self.NodeID, peers, len(managers))
 				}
-			}
-		})
-	}
-}
-
-func TestPathsBetweenGroupsAreReported(t *testing.T) {
-	problem := &state.Problem{Problem: api.Problem{ID: "p", Kind: notify.PathBroken, Object: api.ProblemObject{Name: "host-n0001"}}}
-	// In a single group, the fresh test of that path counts.
-	for size, wantBad := range map[int]bool{maxGroup: false, maxGroup + 1: true} {
-		synctest.Test(t, func(t *testing.T) {
-			v, nodes := largeCluster(size, problem)
-			d, err := Examine(t.Context(), v, &http.Client{Transport: nodes})
-			if err != nil || d.Bad() != wantBad {
-				t.Errorf("%d nodes: got %+v, %v", size, d.Findings, err)
 			}
 		})
 	}

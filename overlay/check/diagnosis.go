@@ -147,17 +147,23 @@ func (a Asked) audit() (found []Finding) {
 	return found
 }
 
+// NoReply is the finding for a peer that container traffic does not reach.
+func NoReply(peer string, dataPort int) Finding {
+	remedy := fmt.Sprintf("open port %d/udp, which carries container traffic, between the nodes, in firewalls and security groups", dataPort)
+	return Finding{Check: "to " + peer, Level: Bad, Detail: "no reply through the VXLAN tunnel", Remedy: remedy}
+}
+
 // finding says what is wrong with the way to a peer, the first thing that is.
 func (l Link) finding(peer string, dataPort int, viaTunnel bool) Finding {
 	check := "to " + peer
-	openDataPort := fmt.Sprintf("open port %d/udp, which carries container traffic, between the nodes, in firewalls and security groups", dataPort)
+	noReply := NoReply(peer, dataPort)
 	switch {
 	case l.Error != "" && viaTunnel:
-		return Finding{Check: check, Level: Bad, Detail: "no connection through the tunnel: " + l.Error, Remedy: openDataPort}
+		return Finding{Check: check, Level: Bad, Detail: "no connection through the tunnel: " + l.Error, Remedy: noReply.Remedy}
 	case l.Error != "":
 		return Finding{Check: check, Level: Bad, Detail: "no connection: " + l.Error, Remedy: "open the cluster management port (2377/tcp) between the nodes"}
 	case l.HasMesh && l.Mesh.RTT == 0:
-		return Finding{Check: check, Level: Bad, Detail: "no reply through the VXLAN tunnel", Remedy: openDataPort}
+		return noReply
 	case l.HasMesh && l.Mesh.MTU < l.LocalMTU:
 		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("packets of %d bytes pass through the VXLAN tunnel, but packets of %d bytes are dropped", l.Mesh.MTU, l.LocalMTU), Remedy: fmt.Sprintf("raise the MTU of the links between the nodes, or create networks with --opt com.docker.network.driver.mtu=%d", l.Mesh.MTU)}
 	}

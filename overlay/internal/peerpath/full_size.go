@@ -26,6 +26,15 @@ func (f *fullSize) isDue(now time.Time) bool {
 
 func (f *fullSize) isDropped() bool { return f.misses >= fullSizeMisses }
 
+// RetestFullSize makes a full-size probe due on every path.
+func (t *Tracker) RetestFullSize() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, e := range t.evidence {
+		e.fullSize.passedAt = time.Time{}
+	}
+}
+
 // FullSizeProbe returns the size of the IP packet to send before a probe of addr, or 0 if none is due.
 func (t *Tracker) FullSizeProbe(addr netip.Addr, now time.Time) int {
 	t.mu.Lock()

@@ -265,4 +265,8 @@ func TestPathThatDropsLargePackets(t *testing.T) {
 	if _, dropping := run(1350, 1350, Tick); len(dropping) > 0 {
 		t.Errorf("after a change of the MTU: dropping %v", dropping)
 	}
+	tracker.RetestFullSize()
+	if _, dropping := run(1350, 1300, fullSizeMisses*Tick); len(dropping) == 0 {
+		t.Error("a new test does not find a path that has just become smaller")
+	}
 }
