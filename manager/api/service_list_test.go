@@ -157,3 +157,19 @@ func TestServiceListFollowsTheState(t *testing.T) {
 		t.Errorf("list after removals: %s", text)
 	}
 }
+
+func TestServicesByNameAreListedOnceByID(t *testing.T) {
+	var objs []state.Object
+	for id, name := range map[string]string{"s1": "web-z", "s2": "Web-b", "s3": "web-a", "s4": "WEB", "s5": "api"} {
+		objs = append(objs, objects(statetest.Service(id, 1, func(s *swarm.ServiceSpec) { s.Name = name }))...)
+	}
+	byName := filters.NewArgs(filters.Arg("name", "web"), filters.Arg("name", "Web"), filters.Arg("name", "web-a"))
+	list, err := newHarness(t, objs...).docker.ServiceList(t.Context(), swarm.ServiceListOptions{Filters: byName})
+	var ids []string
+	for _, s := range list {
+		ids = append(ids, s.ID)
+	}
+	if got := strings.Join(ids, " "); err != nil || got != "s1 s2 s3" {
+		t.Errorf("got %q, error %v", got, err)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -23,7 +24,7 @@ func ServicesFiltered(v *state.View, f Filter) iter.Seq[*state.Service] {
 		if !f.Exact("runtime", string(swarm.RuntimeContainer)) {
 			return
 		}
-		for s := range byPrefixes(f.values("id"), v.ServicesByPrefix) {
+		for s := range serviceCandidates(v, f.values("id"), names) {
 			if !matchesPrefix(names, s.Spec.Name) || !matchesLabels(labels, s.Spec.Labels) ||
 				len(modes) > 0 && !slices.Contains(modes, ModeName(s.Spec.Mode)) {
 				continue
@@ -33,6 +34,16 @@ func ServicesFiltered(v *state.View, f Filter) iter.Seq[*state.Service] {
 			}
 		}
 	}
+}
+
+// serviceCandidates yields, by ID, at least the services that have one of the prefixes of each kind.
+func serviceCandidates(v *state.View, ids, names []string) iter.Seq[*state.Service] {
+	if len(ids) > 0 || len(names) == 0 {
+		return byPrefixes(ids, v.ServicesByPrefix)
+	}
+	named := slices.Collect(byPrefixes(names, v.ServicesByNamePrefix))
+	slices.SortFunc(named, func(a, b *state.Service) int { return strings.Compare(a.ID, b.ID) })
+	return slices.Values(slices.Compact(named)) // prefixes may differ only in case
 }
 
 // PresentService is what clients see of a service. One that publishes nothing

@@ -188,6 +188,11 @@ func (v *View) ServicesByPrefix(prefix string) iter.Seq[*Service] {
 	return tablePrefix(v.tables.services, prefix)
 }
 
+// ServicesByNamePrefix yields the services whose name begins with prefix in any case, by name.
+func (v *View) ServicesByNamePrefix(prefix string) iter.Seq[*Service] {
+	return indexPrefix(v.tables.services.indexes[byName], strings.ToLower(prefix))
+}
+
 // ServicesOfNetwork yields the services whose spec names a cluster network.
 func (v *View) ServicesOfNetwork(networkID string) iter.Seq[*Service] {
 	return indexEqual(v.tables.services.indexes[serviceByNetwork], networkID)

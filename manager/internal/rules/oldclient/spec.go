@@ -39,7 +39,10 @@ func specsOf(v *state.View, c state.Change, changes []state.Change) (before, aft
 			return specs{Stack: &current.Content.Spec}, specs{Stack: &next.Content.Spec}
 		}
 	}
-	return specOf(v, v.Object(c.Kind(), c.Key()), nil), specOf(v, c.Object(), changes)
+	if after = specOf(v, c.Object(), changes); after == (specs{}) { // most changes have no settings
+		return before, after
+	}
+	return specOf(v, v.Object(c.Kind(), c.Key()), nil), after
 }
 
 func withoutObjects(spec stackspec.Spec) specs {
