@@ -48,7 +48,9 @@ func (c *cluster) start(i int, change func(*Config)) *node {
 	h := c.net.host(i)
 	config := Config{
 		NodeID: fmt.Sprintf("n%d", i), Keys: [][]byte{key(1)}, Label: "c1", Transport: h,
-		Meta: fmt.Appendf(nil, "meta %d", i), Log: slog.New(slog.DiscardHandler),
+		// The lengths differ, because memberlist's queue can replace a message with another of the same length.
+		// That loses a refutation after one pause in 2,000: https://github.com/hashicorp/memberlist/pull/263
+		Meta: fmt.Appendf(nil, "meta %0*d", i, i), Log: slog.New(slog.DiscardHandler),
 	}
 	if change != nil {
 		change(&config)
@@ -114,7 +116,7 @@ func TestNodesFindEachOther(t *testing.T) {
 		took := c.until(10*time.Second, func() bool { return sees(20, c.nodes...) })
 		t.Logf("20 nodes converged in %s", took)
 		got := c.nodes[0].Presence("n7")
-		if got.Presence != Alive || got.Addr != "10.0.0.7:7946" || string(got.Meta) != "meta 7" {
+		if got.Presence != Alive || got.Addr != "10.0.0.7:7946" || string(got.Meta) != "meta 0000007" {
 			t.Errorf("n7 is seen as %+v", got)
 		}
 		if unknown := c.nodes[0].Presence("n99"); unknown.Presence != Unknown || unknown.NodeID != "n99" {
