@@ -76,7 +76,8 @@ func TestWatchTellsOwnChangesFromDamage(t *testing.T) {
 
 	changesFirewall("nft add table ip raw")
 	changesFirewall("nft add chain ip raw PREROUTING")
-	for verdict, want := range map[string]bool{"drop": false, "accept": true} {
+	for _, verdict := range []string{"drop", "accept"} { // accept is last, because it leaves a notification unread
+		want := verdict == "accept"
 		y.run("nft add rule ip raw PREROUTING ip daddr 172.17.0.2 counter " + verdict)
 		y.run("nft flush chain ip raw PREROUTING")
 		if got := changesFirewall("nft add rule ip filter DOCKER-FORWARD accept"); got != want {
