@@ -89,7 +89,7 @@ func collectImages(t *testing.T, site *harness.Site) {
 	harness.Must(t, h2.StartDaemon(t.Context(), "--image-gc-free", "100", "--reserve-memory", "1G"))
 	left := ""
 	harness.WaitFor(t, "the collection", func() (string, bool) {
-		left = harness.EngineDocker(t, h2, "images", "-aq", "--no-trunc")
+		left = harness.EngineImages(t, h2, "-aq", "--no-trunc")
 		return left, !strings.Contains(left, ids["old"]) && !strings.Contains(left, ids["spare"]) && !strings.Contains(left, ids["last"])
 	})
 	harness.Contains(t, left, ids["own"], ids["kept"])

@@ -36,6 +36,18 @@ func EngineDocker(t testing.TB, h *lab.Host, args ...string) string {
 	return strings.TrimSpace(out)
 }
 
+// EngineImages runs "docker images" on h's engine while its node may be removing some. With the
+// containerd store, a removal fails a listing that is in progress, so that is repeated.
+func EngineImages(t testing.TB, h *lab.Host, args ...string) (list string) {
+	t.Helper()
+	WaitFor(t, "the images of "+h.Name, func() (string, bool) {
+		out, err := h.Docker(t.Context(), append([]string{"images"}, args...)...)
+		list = strings.TrimSpace(out)
+		return fmt.Sprint(err), err == nil
+	})
+	return list
+}
+
 // Shoal runs shoal's command line on h's daemon.
 func Shoal(t testing.TB, h *lab.Host, args ...string) string {
 	t.Helper()

@@ -132,7 +132,7 @@ func (s *builderSite) addSource(t *testing.T) {
 	s.has(t, "shop_web", "/www/index.html", "1")
 	s.has(t, "shop_api", "/token", "token-of-shop")
 	for _, h := range s.Hosts() {
-		pulledBase := harness.EngineDocker(t, h, "images", "-q", s.Repo+":base") != ""
+		pulledBase := harness.EngineImages(t, h, "-q", s.Repo+":base") != ""
 		if pulledBase != (h == s.builder(t)) || pulledBase && h == s.Host(1) {
 			t.Errorf("%s has the base image: %t; the builder is %s", h.Name, pulledBase, s.builder(t).Name)
 		}

@@ -182,7 +182,7 @@ func fillDisk(t *testing.T, p *project, users []string) {
 			harness.OnHost(t, h, "fallocate -l %d $(mktemp -p %s/docker)", surplus, h.Dir)
 		}
 		space := spaceOf(t, p)
-		images := strings.Fields(harness.EngineDocker(t, h, "images", "-q", p.stack+"-web:shoal-*"))
+		images := strings.Fields(harness.EngineImages(t, h, "-q", p.stack+"-web:shoal-*"))
 		return fmt.Sprintf("%v %+v", images, space), len(images) == 2 && space.BuildCache == 0
 	})
 	contents := engineContents(t, p.site.Engines[h])
@@ -191,7 +191,7 @@ func fillDisk(t *testing.T, p *project, users []string) {
 			t.Errorf("the user's image or cache record %s was removed", id)
 		}
 	}
-	left := harness.EngineDocker(t, h, "images", "--format", "{{.Repository}}")
+	left := harness.EngineImages(t, h, "--format", "{{.Repository}}")
 	harness.Contains(t, left, "base-"+p.stack)
 	other := harness.Others(p.site.Hosts(), h)[0]
 	for _, unused := range []string{"/app", "pruned-" + other.Name + "-web", "shoal.invalid/built"} { // pulled and copied earlier

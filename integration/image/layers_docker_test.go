@@ -234,7 +234,7 @@ func previewsLeaveNothing(t *testing.T, s *harness.Site) {
 func awaitImages(t *testing.T, s *harness.Site, pattern string) {
 	for _, h := range s.Hosts() {
 		harness.WaitFor(t, "the expiry of "+pattern+" on "+h.Name, func() (string, bool) {
-			left := harness.EngineDocker(t, h, "images", "-q", pattern)
+			left := harness.EngineImages(t, h, "-q", pattern)
 			return left, left == ""
 		})
 	}

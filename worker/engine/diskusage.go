@@ -57,7 +57,9 @@ func (e *Engine) systemDF(ctx context.Context, kinds ...types.DiskUsageObject) (
 		e.measuring.Lock()
 		defer e.measuring.Unlock()
 	}
-	usage, err := e.client().DiskUsage(ctx, types.DiskUsageOptions{Types: kinds})
+	usage, err := despiteRemovals(func() (types.DiskUsage, error) {
+		return e.client().DiskUsage(ctx, types.DiskUsageOptions{Types: kinds})
+	})
 	return usage, kind(err)
 }
 

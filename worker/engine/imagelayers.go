@@ -25,7 +25,7 @@ func (e *Engine) HeldLayers(ctx context.Context, layers []string, usable func(im
 	if detects, err := e.detectsMissingLayers(ctx); err != nil || !detects {
 		return 0, err
 	}
-	images, err := e.client().ImageList(ctx, image.ListOptions{})
+	images, err := e.listImages(ctx, image.ListOptions{})
 	if err != nil {
 		return 0, kind(err)
 	}

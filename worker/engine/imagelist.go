@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/image"
 
@@ -22,7 +23,7 @@ type ListedImage struct {
 
 // Images lists all images.
 func (e *Engine) Images(ctx context.Context) ([]ListedImage, error) {
-	all, err := e.client().ImageList(ctx, image.ListOptions{All: true})
+	all, err := e.listImages(ctx, image.ListOptions{All: true})
 	list := make([]ListedImage, len(all))
 	// Older engines list a placeholder, and the containerd store lists digests among the tags.
 	noTag := func(name string) bool { return name == "<none>:<none>" || strings.Contains(name, "@") }
@@ -34,6 +35,23 @@ func (e *Engine) Images(ctx context.Context) ([]ListedImage, error) {
 		}
 	}
 	return list, kind(err)
+}
+
+func (e *Engine) listImages(ctx context.Context, options image.ListOptions) ([]image.Summary, error) {
+	return despiteRemovals(func() ([]image.Summary, error) { return e.client().ImageList(ctx, options) })
+}
+
+// despiteRemovals repeats a request that reads all images. With the containerd store, the engine
+// responds with "not found" if one of them is removed meanwhile.
+func despiteRemovals[T any](read func() (T, error)) (result T, err error) {
+	const attempts = 5
+	for range attempts {
+		result, err = read()
+		if !errdefs.IsNotFound(err) {
+			break
+		}
+	}
+	return result, err
 }
 
 // ContainersOf returns the containers of an image, running or not.
