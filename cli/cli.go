@@ -49,6 +49,7 @@ func Run(ctx context.Context, c Config) int {
 	if err == nil {
 		return 0
 	}
+	err = withHabit(s.Root, c.Args, err)
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		err = &command.ExitError{Code: command.CodeInterrupted}
 	}
@@ -134,6 +135,10 @@ func execute(ctx context.Context, s *command.Shell, args []string) error {
 		out := s.Out
 		if !line.Asked { // a group without a command: nothing was done
 			out = s.Err
+		}
+		if line.Help == s.Root && !line.All {
+			fmt.Fprint(out, shortHelp)
+			return nil
 		}
 		command.WriteHelp(out, line.Help)
 		return nil

@@ -50,13 +50,13 @@ func commandAt(c *command.Command, words []string) *command.Command {
 	if len(words) == 0 || words[0] != c.Name {
 		return nil
 	}
-	if len(c.Commands) == 0 {
-		return c
-	}
 	for _, sub := range c.Commands {
 		if found := commandAt(sub, words[1:]); found != nil {
 			return found
 		}
 	}
-	return nil
+	if c.Run == nil {
+		return nil
+	}
+	return c
 }

@@ -29,7 +29,7 @@ func TestMistypedCommandsDoNoHarm(t *testing.T) {
 		"backup fresh":             "shoal volume backup fresh",
 		"cert ls":                  "Did you mean 'shoal certificate'?",
 		"compose up":               "Did you mean 'shoal stack'?",
-		"backup list":              "wrote nothing",
+		"backup show":              "wrote nothing",
 		"backup db":                "shoal volume backup db",
 		"backup backup.key":        "is not a backup",
 		"backup .":                 "not a regular file",

@@ -21,6 +21,7 @@ import (
 	"shoal/cli/command/token"
 	"shoal/cli/command/ui"
 	"shoal/cli/command/volume"
+	"shoal/cli/internal/command/application"
 	"shoal/cli/internal/command/context"
 	"shoal/cli/internal/command/git"
 	"shoal/cli/internal/command/image"
@@ -39,7 +40,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 			withTopic("Cluster Commands",
 				cluster.InitCommand(s), cluster.JoinCommand(s), cluster.JoinTokenCommand(s), cluster.LeaveCommand(s), node.Command(s), cluster.UpdateCommand(s), cluster.Command(s), context.Command(s), migrate.Command(s)),
 			withTopic("Application Commands",
-				stack.DeployCommand(s), stack.UpCommand(s), stack.RollbackCommand(s), stack.Command(s), app.Command(s), git.Command(s, nested(s)), service.Command(s), route.Command(s),
+				stack.DeployCommand(s), stack.UpCommand(s), application.ListCommand(s), stack.RollbackCommand(s), stack.Command(s), app.Command(s), git.Command(s, nested(s)), service.Command(s), route.Command(s),
 				autoscale.Command(s), image.Command(s), job.Command(s), network.Command(s), volume.Command(s), secret.Command(s, secret.Secret), secret.Command(s, secret.Config), service.RebalanceCommand(s)),
 			withTopic("Task Commands",
 				system.PsCommand(s), container.RunCommand(s),
@@ -58,6 +59,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 	}
 	s.AddCommonFlags(root.Link())
 	addExamples(root, Examples())
+	addFlagTopics(root)
 	return root
 }
 

@@ -18,6 +18,7 @@ import (
 
 // Command is one node of the command tree. It becomes an urfave/cli command;
 // what urfave/cli cannot say (where flags may stand, how many operands) is here.
+// One with both Run and Commands runs itself unless its first argument names one of those.
 type Command struct {
 	Name     string
 	Aliases  []string
@@ -70,6 +71,8 @@ func (c *Command) find(name string) *Command {
 	}
 	return nil
 }
+
+func (c *Command) isRunnableGroup() bool { return c.Run != nil && len(c.Commands) > 0 }
 
 // checkOperands refuses a wrong number of operands in Docker's words.
 func (c *Command) checkOperands(args []string) error {
@@ -131,11 +134,17 @@ func (c *Command) urfave() *ucli.Command {
 			return usageError(CodeFlag, c, "%w", err)
 		},
 	}
-	for _, f := range c.Flags.List {
-		u.Flags = append(u.Flags, &ucli.GenericFlag{Name: f.Name, Usage: f.Usage, Value: f})
-	}
 	for _, sub := range c.Commands {
 		u.Subcommands = append(u.Subcommands, sub.urfave())
+	}
+	if c.isRunnableGroup() { // urfave/cli would take an operand for a subcommand, even after "--"
+		itself := *c
+		itself.Commands = nil
+		u.Subcommands = append(u.Subcommands, itself.urfave())
+		return u
+	}
+	for _, f := range c.Flags.List {
+		u.Flags = append(u.Flags, &ucli.GenericFlag{Name: f.Name, Usage: f.Usage, Value: f})
 	}
 	if c.Run != nil {
 		u.Action = func(ctx *ucli.Context) error {

@@ -59,7 +59,7 @@ func (s *Shell) candidates(ctx context.Context, before []string, last string) []
 	if strings.HasPrefix(last, "-") && !ended {
 		return c.flagNames()
 	}
-	if len(c.Commands) > 0 {
+	if len(c.Commands) > 0 && operands == 0 {
 		var out []string
 		for _, sub := range c.Commands {
 			if !sub.Hidden {
@@ -101,7 +101,7 @@ func (s *Shell) position(words []string) (c *Command, pending *Flag, operands in
 			ended = true
 		case IsFlag(w):
 			pending = c.waiting(w)
-		case len(c.Commands) > 0:
+		case c.Run == nil || operands == 0 && c.find(w) != nil:
 			if c = c.find(w); c == nil {
 				return nil, nil, 0, false
 			}

@@ -22,6 +22,7 @@ type Flag struct {
 	Name, Short string
 	kind        string // in --help: "string", "duration", "" for a switch
 	Usage       string
+	Topic       string   // heading in the help; empty: "Options"
 	defaults    string   // in --help, where it is not the zero value
 	allowed     string   // added to a refusal
 	Words       []string // for completion

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -33,7 +34,7 @@ func WriteHelp(w io.Writer, c *Command) {
 }
 
 func (c *Command) usage() string {
-	if len(c.Commands) > 0 {
+	if c.Run == nil {
 		return c.Path() + " COMMAND"
 	}
 	return strings.TrimSpace(c.Path() + " " + c.Operands)
@@ -59,16 +60,23 @@ func writeCommands(w io.Writer, c *Command) {
 }
 
 func writeFlags(w io.Writer, c *Command) {
-	if len(c.Flags.List) == 0 {
-		return
+	byTopic := map[string][]*Flag{}
+	for _, f := range c.Flags.sorted() {
+		byTopic[f.Topic] = append(byTopic[f.Topic], f)
 	}
-	heading := "Options"
-	if c.parent == nil {
-		heading = "Global Options"
+	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
+		heading := strings.TrimSpace(topic + " Options")
+		if c.parent == nil {
+			heading = "Global Options"
+		}
+		writeFlagSection(w, heading, byTopic[topic])
 	}
+}
+
+func writeFlagSection(w io.Writer, heading string, flags []*Flag) {
 	fmt.Fprintf(w, "\n%s:\n", heading)
 	tw := tabwriter.NewWriter(w, 0, 1, 3, ' ', 0)
-	for _, f := range c.Flags.sorted() {
+	for _, f := range flags {
 		short := "    "
 		if f.Short != "" {
 			short = "-" + f.Short + ", "

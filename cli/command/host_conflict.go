@@ -76,7 +76,7 @@ func (s *Shell) confirmNewDaemon(action, engine string) error {
 		"or this computer with --host %s", action, client.DefaultHost)
 }
 
-// UseFileContext applies the x-context of a compose file. Call it before Connect.
+// UseFileContext applies the x-context of a compose file. If that selects another cluster, Connect returns a new client.
 func (s *Shell) UseFileContext(name string) error {
 	if name == "" {
 		return nil
@@ -109,6 +109,9 @@ func (s *Shell) UseFileContext(name string) error {
 	default:
 		s.Host.context = name
 		if current == nil || current.Name != name {
+			s.Close()
+			s.client = nil
+			s.connection = nil
 			fmt.Fprintf(s.Err, "x-context selects %q; commands that read no file need --context %[1]s\n", name)
 		}
 	}

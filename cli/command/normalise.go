@@ -1,6 +1,9 @@
 package command
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Line is a command line in the one form that urfave/cli reads as Docker's
 // parser would: long flags with their values glued on, then "--", then operands.
@@ -9,6 +12,7 @@ type Line struct {
 	command *Command
 	Help    *Command // print this command's help instead
 	Asked   bool     // because --help was given
+	All     bool     // and --all, for all commands instead of the common ones
 }
 
 // Version reports whether --version stands before any command.
@@ -27,10 +31,15 @@ func (l *Line) Version() bool {
 // Normalise rewrites the arguments of root, and refuses flags and commands that
 // do not exist. It looks at names only; values are for the flags to judge.
 func Normalise(root *Command, args []string) (*Line, error) {
-	l := &Line{command: root}
+	l := &Line{command: root, All: slices.Contains(args, "--all") || slices.Contains(args, "-a")}
 	for {
 		c := l.command
 		if len(c.Commands) == 0 {
+			return l, l.leaf(args)
+		}
+		namesSubcommand := len(args) > 0 && c.find(args[0]) != nil
+		if c.isRunnableGroup() && !namesSubcommand {
+			l.Args = append(l.Args, c.Name)
 			return l, l.leaf(args)
 		}
 		rest, err := l.leading(args)
@@ -58,6 +67,9 @@ func Normalise(root *Command, args []string) (*Line, error) {
 func (l *Line) helpFor(names []string) error {
 	c := l.command
 	for _, name := range names {
+		if IsFlag(name) {
+			continue
+		}
 		sub := c.find(name)
 		if sub == nil {
 			return c.unknownCommand(name)
@@ -163,7 +175,8 @@ func (l *Line) cluster(args []string) (out []string, n int, err error) {
 			return nil, 1, nil
 		}
 		if f == nil {
-			return nil, 0, usageError(CodeFlag, l.command, "unknown shorthand flag: '%s' in %s", c, args[0])
+			hint := l.command.globalFlagHint("-"+c, l.command.root().Flags.findShort(c))
+			return nil, 0, usageError(CodeFlag, l.command, "unknown shorthand flag: '%s' in %s%s", c, args[0], hint)
 		}
 		letters = letters[len(c):]
 		glued, isGlued := strings.CutPrefix(letters, "=")

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -8,6 +10,46 @@ import (
 )
 
 const maxSuggestions = 4
+
+// synonyms lists, for a word, the commands that do what it says if its group has them. The first one is suggested.
+var synonyms = map[string][]string{
+	"add":      {"create"},
+	"apply":    {"deploy"},
+	"cert":     {"certificate"},
+	"certs":    {"certificate"},
+	"chart":    {"app"},
+	"compose":  {"stack"},
+	"cordon":   {"pause"},
+	"create":   {"add", "set"},
+	"delete":   {"rm", "uninstall"},
+	"describe": {"inspect", "status"},
+	"destroy":  {"rm", "uninstall"},
+	"helm":     {"app"},
+	"inspect":  {"status"},
+	"new":      {"create", "add"},
+	"remove":   {"uninstall"},
+	"revoke":   {"rm"},
+	"rm":       {"uninstall"},
+	"show":     {"inspect"},
+	"svc":      {"service"},
+	"uncordon": {"activate"},
+	"undo":     {"rollback"},
+	"unpause":  {"resume"},
+	"update":   {"set", "upgrade", "deploy"},
+}
+
+// atTopLevel lists, for a group, the top-level commands that act on its objects. A namesake in
+// another group would do something else, as `shoal update` would for `shoal secret update`.
+var atTopLevel = map[string]string{
+	"app":     "logs ps",
+	"cluster": "backup ca doctor init join join-token leave recover restore status unlock unlock-key update",
+	"git":     "history status",
+	"job":     "status why",
+	"node":    "join leave status why",
+	"route":   "why",
+	"service": "attach cp exec port-forward rebalance run stats status why",
+	"stack":   "status why",
+}
 
 func (c *Command) unknownCommand(word string) error {
 	return usageError(1, c, "shoal: unknown command: %s %s%s", c.Path(), word, didYouMean(c.similarCommands(word)))
@@ -22,38 +64,69 @@ func (c *Command) unknownFlag(name string) error {
 	if len(similar) == 0 {
 		similar = spelling.Closest(name, flags)
 	}
-	return usageError(CodeFlag, c, "unknown flag: --%s%s", name, didYouMean(similar))
+	return usageError(CodeFlag, c, "unknown flag: --%s%s%s", name, didYouMean(similar), c.globalFlagHint("--"+name, c.root().Flags.Find(name)))
 }
 
-// similarCommands returns the paths of the commands that word may mean in the group c. The right name in
-// another group is more likely than a typo.
-func (c *Command) similarCommands(word string) (paths []string) {
-	suggest := func(group *Command, name string) {
-		sub := group.find(name)
+// globalFlagHint returns a line for the error about a global flag that follows the command, or "".
+func (c *Command) globalFlagHint(typed string, global *Flag) string {
+	if global == nil || global.Boolean {
+		return ""
+	}
+	root := c.root().Name
+	operand := map[string]string{"host": "ADDRESS", "context": "NAME"}[global.Name]
+	return fmt.Sprintf("\nGlobal options go before the command: %s %s %s%s", root, typed, cmp.Or(operand, "FILE"), strings.TrimPrefix(c.Path(), root))
+}
+
+func (c *Command) root() *Command {
+	if c.parent == nil {
+		return c
+	}
+	return c.parent.root()
+}
+
+// similarCommands returns the paths of the commands that word may mean in the group c.
+func (c *Command) similarCommands(word string) []string {
+	inGroup := c.pathsOf(append(slices.Clone(synonyms[word]), strings.TrimSuffix(word, "s"))...)
+	paths := append(inGroup[:min(1, len(inGroup))], c.namesakes(word)...)
+	isSpelledRight := synonyms[word] != nil || c.root().hasCommand(word) // "stop" is no typo of "top"
+	if len(paths) > 0 || isSpelledRight {
+		return paths
+	}
+	var names []string
+	for _, sub := range c.Commands {
+		names = append(append(names, sub.Name), sub.Aliases...)
+	}
+	return c.pathsOf(spelling.Closest(word, names)...)
+}
+
+// namesakes returns the paths of the commands called word that stand one level above or below where it was typed.
+func (c *Command) namesakes(word string) (paths []string) {
+	if c.parent == nil { // no object was named yet, so any group may be meant
+		for _, group := range c.Commands {
+			paths = append(paths, group.pathsOf(word)...)
+		}
+		return paths
+	}
+	if c.parent.parent == nil && slices.Contains(strings.Fields(atTopLevel[c.Name]), word) {
+		return c.parent.pathsOf(word)
+	}
+	return nil
+}
+
+// pathsOf returns the paths of the visible subcommands with these names.
+func (c *Command) pathsOf(names ...string) (paths []string) {
+	for _, name := range names {
+		sub := c.find(name)
 		if sub != nil && !sub.Hidden && !slices.Contains(paths, sub.Path()) {
 			paths = append(paths, sub.Path())
 		}
 	}
-	synonyms := map[string]string{
-		"apply": "deploy", "cert": "certificate", "certs": "certificate", "compose": "stack", "delete": "rm",
-		"describe": "inspect", "destroy": "rm", "svc": "service", "undo": "rollback",
-	}
-	suggest(c, synonyms[word])
-	suggest(c, strings.TrimSuffix(word, "s"))
-	var names []string
-	for _, sub := range c.Commands {
-		names = append(append(names, sub.Name), sub.Aliases...)
-		suggest(sub, word)
-	}
-	if c.parent != nil {
-		suggest(c.parent, word)
-	}
-	if len(paths) == 0 {
-		for _, name := range spelling.Closest(word, names) {
-			suggest(c, name)
-		}
-	}
 	return paths
+}
+
+// hasCommand reports whether any command below c has this name.
+func (c *Command) hasCommand(name string) bool {
+	return c.find(name) != nil || slices.ContainsFunc(c.Commands, func(sub *Command) bool { return sub.hasCommand(name) })
 }
 
 // didYouMean returns a line to append to an error, or "".

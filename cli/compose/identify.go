@@ -2,34 +2,48 @@ package compose
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 
 	"github.com/compose-spec/compose-go/v2/template"
 	"go.yaml.in/yaml/v4"
 )
 
-// Identify returns the stack and the x-context that Load would choose, or "" for what the files do not name.
-// Unlike Load, it needs no other variables and no secrets.
-func Identify(o Options) (stack, context string) {
+// Identity is what compose files call their project.
+type Identity struct {
+	// Stack and Context are what Load would choose, or "" if the files name none.
+	Stack, Context string
+	Dir            string
+	// Services has the names in the files themselves, without those of included files.
+	Services []string
+}
+
+// Identify reads the names of a project. Unlike Load, it needs no other variables and no secrets.
+func Identify(o Options) Identity {
 	in, err := gather(o)
 	if err != nil {
-		return "", ""
+		return Identity{}
 	}
+	id := Identity{Dir: in.dir}
 	text := func(n yaml.Node) string {
 		value, _ := template.Substitute(n.Value, in.env.Resolve) // a value that lacks a variable names nothing
 		return value
 	}
 	for _, file := range in.files {
 		var top struct {
-			Name    yaml.Node `yaml:"name"`
-			Context yaml.Node `yaml:"x-context"`
+			Name     yaml.Node            `yaml:"name"`
+			Context  yaml.Node            `yaml:"x-context"`
+			Services map[string]yaml.Node `yaml:"services"`
 		}
 		if yaml.Unmarshal(file.content, &top) != nil {
 			continue
 		}
-		stack = cmp.Or(text(top.Name), stack)
+		id.Stack = cmp.Or(text(top.Name), id.Stack)
+		id.Services = append(id.Services, slices.Sorted(maps.Keys(top.Services))...)
 		if top.Context.Anchor == "" { // otherwise it is a fragment of the user's
-			context = cmp.Or(text(top.Context), context)
+			id.Context = cmp.Or(text(top.Context), id.Context)
 		}
 	}
-	return cmp.Or(in.env[projectName], stack), context
+	id.Stack = cmp.Or(in.env[projectName], id.Stack)
+	return id
 }

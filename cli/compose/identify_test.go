@@ -20,8 +20,8 @@ func TestIdentify(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if stack, context := Identify(Options{Dir: dir}); stack != c.stack || context != c.context {
-			t.Errorf("%q: got %q and %q", c.file, stack, context)
+		if got := Identify(Options{Dir: dir}); got.Stack != c.stack || got.Context != c.context {
+			t.Errorf("%q: got %+v", c.file, got)
 		}
 	}
 }

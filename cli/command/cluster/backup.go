@@ -19,6 +19,15 @@ import (
 	"shoal/internal/nodeport"
 )
 
+const backupCommands = `Related Commands:
+  shoal volume repository create   Store a repository, which then gets the cluster state every hour
+  shoal volume backup              Back up a volume now; x-claim in a compose file sets a schedule
+  shoal volume backups             List all backups of a volume
+  shoal volume verify              Test a backup by restoring it to a temporary location
+  shoal volume restore             Restore a volume, or some of its files
+  shoal restore                    Restore the cluster state
+  shoal volume restore-lost        Restore all volumes of lost nodes`
+
 // BackupCommand returns `shoal backup`.
 func BackupCommand(s *command.Shell) *command.Command {
 	var (
@@ -29,11 +38,12 @@ func BackupCommand(s *command.Shell) *command.Command {
 	f.Text(&repository, "repo", "Back up the state and the built images to this stored repository instead of FILE").Def("without FILE, the only one")
 	f.Toggle(&showKey, "show-key", "Print the backup encryption key instead of creating a backup")
 	return &command.Command{
-		Name: "backup", Operands: "[OPTIONS] [FILE|-]", Short: "Back up the cluster state",
+		Name: "backup", Operands: "[OPTIONS] [FILE|-]", Short: "Back up the cluster state, or list the backups of the state and of volumes",
+		Commands: []*command.Command{listBackupsCommand(s)},
 		Long: "Writes a consistent snapshot, including secrets and certificates, encrypted with the cluster's backup key.\n" +
 			"Print the key with 'shoal backup --show-key' and store it separately: 'shoal restore' requires it. The key never changes.\n" +
-			"Managers also write hourly backups to the backups directory in their state directory. Volume data is not included.\n" +
-			"An existing FILE is replaced only if it is a backup or empty.",
+			"Managers also write hourly backups to the backups directory in their state directory.\n" +
+			"An existing FILE is replaced only if it is a backup or empty. Volume data is not included.\n\n" + backupCommands,
 		Flags: f, Min: 0, Max: 1,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			switch {
@@ -102,11 +112,12 @@ func runBackup(ctx context.Context, s *command.Shell, api *client.Client, path s
 	return err
 }
 
-const backupVerb = `'shoal backup' has no subcommand %[1]q, and wrote nothing
-  List the backups in a repository:  shoal volume backups
-  Restore the cluster state:         shoal restore --key-file KEY FILE
-  Back up the cluster state:         shoal backup cluster.backup
-  Write a file with this name:       shoal backup ./%[1]s`
+const backupVerb = `'shoal backup' did not expect %[1]q, and wrote nothing
+  Show the last backups:        shoal backup ls
+  Restore a volume:             shoal volume restore VOLUME
+  Restore the cluster state:    shoal restore --key-file KEY FILE
+  Back up the cluster state:    shoal backup cluster.backup
+  Write a file with this name:  shoal backup ./%[1]s`
 
 const backupVolume = `%[1]s is a volume, but 'shoal backup' saves only the cluster state
   Back up the volume's data:    shoal volume backup %[1]s

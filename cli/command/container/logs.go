@@ -18,6 +18,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/tasklog"
 	"shoal/cli/command"
+	"shoal/cli/internal/project"
 	"shoal/internal/apierr"
 )
 
@@ -60,7 +61,7 @@ func ServiceLogs(s *command.Shell) *command.Command {
 	var l LogsFlags
 	return &command.Command{
 		Name: "logs", Operands: "[OPTIONS] SERVICE|TASK", Short: "Show the logs of a service or task", Flags: l.flagsWithContainer(), Min: 1, Max: 1, Completes: "service",
-		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+		Run: project.Connected(s, project.ToRead, func(ctx context.Context, api *client.Client, args []string) error {
 			return logs(ctx, s, api, &l, args[0], false)
 		}),
 	}
@@ -70,16 +71,16 @@ func ServiceLogs(s *command.Shell) *command.Command {
 func LogsCommand(s *command.Shell) *command.Command {
 	var l LogsFlags
 	return &command.Command{
-		Name: "logs", Operands: "[OPTIONS] SERVICE|TASK|CONTAINER", Short: "Show the logs of a service, task or container",
-		Long:  "Specify a task by name, ID or slot (web.1).",
+		Name: "logs", Operands: "[OPTIONS] STACK|SERVICE|TASK|CONTAINER", Short: "Show the logs of a stack, service, task or container",
+		Long:  "Specify a task by name, ID or slot (web.1). In the directory of a compose file, 'web' is short for 'STACK_web'.",
 		Flags: l.flagsWithContainer(), Min: 1, Max: 1, Completes: "service",
-		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+		Run: project.Connected(s, project.ToRead, func(ctx context.Context, api *client.Client, args []string) error {
 			return logs(ctx, s, api, &l, args[0], true)
 		}),
 	}
 }
 
-// logs shows what ref says: a service first, then a task, then a container.
+// logs shows what ref says: a service first, then a task, then a container or a stack.
 func logs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, ref string, containers bool) error {
 	l.ShowStdout, l.ShowStderr = true, true
 	q, err := l.Query()
@@ -102,7 +103,23 @@ func logs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlag
 	if !errdefs.IsNotFound(err) {
 		return err
 	}
+	if containers && isStack(ctx, api, ref) {
+		if q.Revision != 0 {
+			return fmt.Errorf("--revision needs a service, and %s is a stack; see 'shoal stack services %[1]s'", ref)
+		}
+		q.Stack = ref
+		return l.Print(ctx, s, api, q)
+	}
 	return otherLogs(ctx, s, api, l, ref, containers)
+}
+
+// isStack reports whether a stack has this name, and no container has.
+func isStack(ctx context.Context, api *client.Client, name string) bool {
+	if _, err := api.InspectStack(ctx, name); err != nil {
+		return false
+	}
+	c, err := api.ContainerInspect(ctx, name)
+	return err != nil || c.Name != "/"+name
 }
 
 var (
@@ -144,9 +161,9 @@ func otherLogs(ctx context.Context, s *command.Shell, api *client.Client, l *Log
 		}
 	}
 	if containers {
-		return errdefs.ErrNotFound.WithMessage("no such service, task or container: " + ref + "; for one that was removed, add --since 7d")
+		return errdefs.ErrNotFound.WithMessage("no such stack, service, task or container: " + ref + "; for one that was removed, add --since 7d")
 	}
-	return fmt.Errorf("no such task or service: %s", ref)
+	return errdefs.ErrNotFound.WithMessage("no such task or service: " + ref)
 }
 
 // HasTTY reports whether the container has a terminal, so that its log is not multiplexed.

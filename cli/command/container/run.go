@@ -17,6 +17,7 @@ import (
 	"shoal/api"
 	"shoal/api/client"
 	"shoal/cli/command"
+	"shoal/cli/internal/project"
 	"shoal/cli/progress"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
@@ -48,7 +49,7 @@ func RunCommand(s *command.Shell) *command.Command {
 			"and is removed when the command ends or this client is gone.\n\n" +
 			"Exit codes: the command's, 124 timed out, 125 it could not be run to its end, 130 interrupted.",
 		Flags: f, StopAtOperand: true, Min: 1, Max: -1, Completes: "service",
-		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
+		Run: project.Connected(s, project.ToChange, func(ctx context.Context, apiClient *client.Client, args []string) error {
 			r.Args, r.Replica = commandAfter(args), int(replica)
 			if f.Changed("entrypoint") && len(r.Entrypoint) == 0 {
 				r.Entrypoint, r.Args = r.Args, nil

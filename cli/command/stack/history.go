@@ -3,15 +3,14 @@ package stack
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
 	"shoal/api/timeline"
 	"shoal/cli/command"
-	"shoal/cli/compose"
 	"shoal/cli/format"
 	"shoal/cli/internal/figures"
+	"shoal/cli/internal/project"
 	"shoal/internal/timeutil"
 )
 
@@ -92,8 +91,8 @@ func (h *historyFlags) query(stack string, now time.Time) (q timeline.Query, err
 
 // projectStack returns the stack of the working directory, or "", and selects its cluster.
 func projectStack(s *command.Shell) (string, error) {
-	name, cluster := compose.Identify(compose.Options{Env: os.Environ(), Stdin: strings.NewReader("")})
-	return name, s.UseFileContext(cluster)
+	file := project.Here()
+	return file.Stack, s.UseFileContext(file.Context)
 }
 
 // historyRow is a line of shoal history.

@@ -9,7 +9,9 @@ import (
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/internal/command/application"
 	"shoal/cli/internal/outside"
+	"shoal/cli/internal/project"
 )
 
 // codeBad is the exit code of doctor and preflight when something does not work.
@@ -53,11 +55,15 @@ func StatusCommand(s *command.Shell) *command.Command {
 	f := &command.Flags{}
 	f.Choice(&form, "format", "Output format", "table", "json").Def("table")
 	return &command.Command{
-		Name: "status", Operands: "[OPTIONS]", Short: "Show node and cluster health (works without a leader)",
-		Long: "Checks this node and suggests fixes. A manager also shows the problems of the cluster, as warnings.\n" +
-			"Exits with 1 if a check fails. See also: shoal problems, shoal doctor, shoal why.",
-		Flags: f, Max: 0,
-		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, _ []string) error {
+		Name: "status", Operands: "[OPTIONS] [NAME]", Short: "Explain the state of an application, or show the health of the cluster",
+		Long: "NAME is an application from 'shoal ls', or a service, task, node or URL. Shows what is wrong with it, and the fix.\n" +
+			"Without NAME, checks the connected node, and exits with 1 if a check fails. That works without a leader.\n" +
+			"A manager also shows the problems of the cluster, as warnings. See also: shoal problems, shoal doctor.",
+		Flags: f, Max: 1, Completes: "stack",
+		Run: project.Connected(s, project.ToRead, func(ctx context.Context, apiClient *client.Client, args []string) error {
+			if len(args) > 0 {
+				return application.Explain(ctx, s, apiClient, args[0], form == "json")
+			}
 			found, err := apiClient.Status(ctx)
 			if err != nil {
 				return err

@@ -2,7 +2,6 @@ package system
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/containerd/errdefs"
@@ -14,6 +13,7 @@ import (
 	"shoal/api/converge"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
+	"shoal/cli/internal/project"
 )
 
 // PsCommand returns `shoal ps`.
@@ -24,7 +24,7 @@ func PsCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "ps", Operands: "[OPTIONS] [STACK|SERVICE]", Short: "List the tasks of the cluster, a stack or a service",
 		Flags: f, Max: 1, Completes: "stack",
-		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
+		Run: project.Connected(s, project.ToRead, func(ctx context.Context, apiClient *client.Client, args []string) error {
 			filter := l.Filter.Value()
 			err := command.ResolveSelf(ctx, apiClient, filter)
 			if err == nil && len(args) > 0 {
@@ -58,7 +58,7 @@ func narrow(ctx context.Context, apiClient *client.Client, filter filters.Args, 
 	}
 	found, _, err := apiClient.InspectService(ctx, name, swarm.ServiceInspectOptions{})
 	if errdefs.IsNotFound(err) {
-		return fmt.Errorf("no such stack or service: %s; see 'shoal service ls'", name)
+		return errdefs.ErrNotFound.WithMessage("no such stack or service: " + name + "; see 'shoal ls'")
 	}
 	filter.Add("service", found.ID)
 	return err

@@ -11,6 +11,7 @@ import (
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/internal/project"
 )
 
 // WhyCommand returns `shoal why`.
@@ -27,7 +28,7 @@ func WhyCommand(s *command.Shell) *command.Command {
 			"For a pending task, shows why each node was rejected and up to three fixes, least disruptive first.\n" +
 			"For a failed task, shows the exit reason, recent output, failed health checks and the next restart time.",
 		Flags: f, Min: 1, Max: 1, Completes: "service",
-		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+		Run: project.Connected(s, project.ToRead, func(ctx context.Context, api *client.Client, args []string) error {
 			explain := api.Why
 			if f.Changed("to") {
 				explain = func(ctx context.Context, source string) (format.Why, error) {

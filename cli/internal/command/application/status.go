@@ -1,0 +1,94 @@
+package application
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api"
+	"shoal/api/client"
+	"shoal/cli/command"
+	"shoal/cli/format"
+	"shoal/internal/plain"
+)
+
+// status is the document of `shoal status NAME`.
+type status struct {
+	api.Why
+	// Application is set if the name is that of an application.
+	Application *application `json:",omitempty"`
+}
+
+// Explain prints the state of an application, or of anything else that `shoal why` knows.
+func Explain(ctx context.Context, s *command.Shell, c *client.Client, name string, asJSON bool) error {
+	found, err := statusOf(ctx, s, c, name)
+	if err != nil {
+		return err
+	}
+	s.Report(found)
+	if asJSON {
+		return s.PrintJSON(found)
+	}
+	var text strings.Builder
+	format.WriteWhy(&text, found.Why, time.Now())
+	title, explanation, _ := strings.Cut(text.String(), "\n")
+	fmt.Fprintln(s.Out, title)
+	if a := found.Application; a != nil {
+		for _, fact := range [][2]string{{"URL:", strings.Join(a.addresses(), ", ")}, {"Version:", a.Version}, {"Source:", a.Source}} {
+			if fact[1] != "" {
+				fmt.Fprintf(s.Out, "%-11s%s\n", fact[0], plain.Line(fact[1], 0))
+			}
+		}
+	}
+	fmt.Fprint(s.Out, explanation)
+	return nil
+}
+
+func statusOf(ctx context.Context, s *command.Shell, c *client.Client, name string) (status, error) {
+	why, whyErr := c.Why(ctx, name)
+	if whyErr != nil && !errdefs.IsNotFound(whyErr) {
+		return status{}, whyErr
+	}
+	all, err := list(ctx, s, c)
+	if err != nil {
+		return status{}, err
+	}
+	i := slices.IndexFunc(all, func(a *application) bool { return a.Name == name })
+	switch {
+	case i < 0 && whyErr != nil:
+		return status{}, errdefs.ErrNotFound.WithMessage("no such application, service, task or node: " + name + "; see 'shoal ls'")
+	case i < 0:
+		return status{Why: why}, nil
+	case why.Name != name: // a Git source or a release without services
+		why = api.Why{Kind: "application", Name: name, Cause: "it has no services"}
+	}
+	return status{Why: all[i].amend(why), Application: all[i]}, nil
+}
+
+// amend adds what the explanation of the services leaves out, such as a commit that could not be deployed.
+func (a *application) amend(why api.Why) api.Why {
+	if why.Kind != "service" {
+		why.State = a.State
+	}
+	if len(why.Fixes) == 0 && why.Fix != "" {
+		why.Fixes = []string{why.Fix}
+	}
+	hasFix := len(why.Fixes) > 0
+	for _, problem := range a.Problems {
+		isMentioned := slices.ContainsFunc(why.Evidence, func(line string) bool { return strings.Contains(line, problem.Summary) })
+		if !isMentioned {
+			why.Evidence = append(why.Evidence, strings.TrimSuffix(problem.Summary+": "+problem.Cause, ": "))
+		}
+		if !hasFix && problem.Fix != "" {
+			hasFix = true
+			why.Cause = cmp.Or(problem.Cause, problem.Summary)
+			why.Fix = problem.Fix
+		}
+	}
+	return why
+}

@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/docker/docker/pkg/stdcopy"
+
+	"shoal/api/stackspec"
+)
+
+// addStack adds a deployed stack with these services.
+func (f *fakeServer) addStack(name string, services ...string) {
+	stack := &fakeStack{Stack: stackspec.Stack{Name: name, Revision: 1, Phase: stackspec.Deployed}}
+	for _, short := range services {
+		full := name + "_" + short
+		f.addService("id-"+full, full, 1).Spec.Labels = map[string]string{stackspec.Label: name}
+		stack.Services = append(stack.Services, stackspec.Progress{Name: full})
+	}
+	f.stacks[name] = stack
+}
+
+// enterProject changes to a new directory with a compose file.
+func enterProject(t *testing.T, name, content string) {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), name)
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "compose.yaml"), []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(dir)
+}
+
+// echoLogs makes the log of each service its ID.
+func (f *fakeServer) echoLogs() {
+	f.streams = func(w http.ResponseWriter, _ *http.Request, path string) bool {
+		if !isDockerLogs(path) || !strings.HasPrefix(path, "/services/") {
+			return false
+		}
+		fmt.Fprintf(stdcopy.NewStdWriter(w, stdcopy.Stdout), "2026-11-26T00:00:00.000000000Z  %s\n", strings.Split(path, "/")[2])
+		return true
+	}
+}
+
+func TestShortServiceNames(t *testing.T) {
+	const services = "services: {web: {image: a}, db: {image: b}}\n"
+	for name, c := range map[string]struct {
+		dir, file   string
+		stacks      map[string][]string
+		hasNamesake bool
+		want        string // the service whose log is printed
+		wantErr     string
+	}{
+		"name in the file":     {dir: "shop", file: "name: staging\n" + services, stacks: map[string][]string{"shop": {"web"}, "staging": {"web"}}, want: "staging_web"},
+		"name of a directory":  {dir: "shop", file: services, stacks: map[string][]string{"shop": {"web"}, "staging": {"web"}}, want: "shop_web"},
+		"only matching stack":  {dir: "src", file: services, stacks: map[string][]string{"shop": {"web", "db"}, "blog": {"web", "cache"}}, want: "shop_web"},
+		"service of that name": {dir: "shop", file: services, stacks: map[string][]string{"shop": {"web"}}, hasNamesake: true, want: "web"},
+		"stack of that name":   {dir: "shop", file: services, stacks: map[string][]string{"shop": {"web"}, "web": {"front"}}, want: "web_front"},
+		"two matching stacks":  {dir: "src", file: services, stacks: map[string][]string{"shop": {"web"}, "staging": {"web"}}, wantErr: "'staging_web'"},
+		"another project":      {dir: "shop", file: "services: {api: {image: a}}", stacks: map[string][]string{"shop": {"web"}}, wantErr: "Did you mean 'shop_web'?"},
+		"stack not deployed":   {dir: "shop", file: "name: new\n" + services, stacks: map[string][]string{"shop": {"web"}}, wantErr: "new_web"},
+		"invalid file":         {dir: "shop", file: "services: [", hasNamesake: true, want: "web"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFakeServer(t)
+			f.echoLogs()
+			for stack, services := range c.stacks {
+				f.addStack(stack, services...)
+			}
+			if c.hasNamesake {
+				f.addService("id-web", "web", 1)
+			}
+			enterProject(t, c.dir, c.file)
+			stdout, stderr, code := f.run(t, "logs", "--raw", "web")
+			got := strings.TrimPrefix(strings.TrimSpace(stdout), "id-")
+			if got != c.want || (code == 0) != (c.wantErr == "") || !strings.Contains(stderr, c.wantErr) {
+				t.Errorf("exit %d, stdout %q, stderr %q", code, stdout, stderr)
+			}
+		})
+	}
+}
+
+func TestCommandsAreNotRunInAGuessedStack(t *testing.T) {
+	f := newFakeServer(t)
+	f.addStack("shop", "web")
+	f.streams = func(w http.ResponseWriter, _ *http.Request, path string) bool {
+		isRun := strings.HasPrefix(path, "/shoal/v1/services/web/")
+		if isRun {
+			refuse(w, http.StatusNotFound, "service web not found")
+		}
+		return isRun
+	}
+	enterProject(t, "src", "services: {web: {image: a}}")
+	for _, verb := range []string{"exec", "run"} {
+		_, stderr, code := f.run(t, verb, "web", "true")
+		if code == 0 || !strings.Contains(stderr, "Did you mean 'shop_web'?") {
+			t.Errorf("%s: exit %d, %q", verb, code, stderr)
+		}
+	}
+	for _, request := range f.requests {
+		if strings.Contains(request, "shop_web") {
+			t.Errorf("it sent %s", request)
+		}
+	}
+}
