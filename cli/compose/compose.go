@@ -97,7 +97,27 @@ func Load(ctx context.Context, o Options) (*Project, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := in.load(ctx, o.Stack)
+	return in.project(ctx, newScan(in), o.Stack)
+}
+
+// Check is Load for files that need not name their stack. It returns the warnings even if the files have problems.
+func Check(ctx context.Context, o Options, defaultStack string) (warnings []string, _ error) {
+	in, err := gather(o)
+	if err != nil {
+		return nil, err
+	}
+	s := newScan(in)
+	s.defaultName = defaultStack
+	p, err := in.project(ctx, s, o.Stack)
+	if err != nil {
+		return s.report.warnings(), err
+	}
+	return p.Warnings, nil
+}
+
+// project is load for local files, which may come with files of variables.
+func (in *input) project(ctx context.Context, s *scan, stack string) (*Project, error) {
+	p, err := in.load(ctx, s, stack)
 	if err := cmp.Or(in.broken.check(), err); err != nil {
 		return nil, err
 	}
@@ -108,8 +128,7 @@ func Load(ctx context.Context, o Options) (*Project, error) {
 	return p, nil
 }
 
-func (in *input) load(ctx context.Context, stack string) (*Project, error) {
-	s := newScan(in)
+func (in *input) load(ctx context.Context, s *scan, stack string) (*Project, error) {
 	s.main()
 	s.chains()
 	if err := s.report.err(); err != nil {
@@ -118,7 +137,7 @@ func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 	if stack == "" {
 		in.dependOn(projectName)
 	}
-	name := cmp.Or(stack, in.env[projectName], s.name)
+	name := cmp.Or(stack, in.env[projectName], s.name, s.defaultName)
 	if err := checkStackName(name); err != nil {
 		return nil, err
 	}

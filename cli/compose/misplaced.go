@@ -197,6 +197,10 @@ func (c *converter) noteUnread(n *keytable.Node, p path, key string) {
 	if p == "" && c.origin.anchored[key] {
 		return
 	}
+	if advice := uncloudAdvice(key); advice != "" && p.pattern() == at("services", anyName) {
+		c.note(p.next(key), "uncloud's key is ignored; %s", advice)
+		return
+	}
 	if n != nil && !c.extensions.has(key) {
 		isName := n.Below["*"] != nil || len(n.Below) == 0 || n.Below["[]"] != nil
 		isDisabledKey := n.Below[strings.TrimPrefix(key, "x-")] != nil
@@ -207,4 +211,17 @@ func (c *converter) noteUnread(n *keytable.Node, p path, key string) {
 	if meant := c.extensions.suggest(p, key); meant != "" {
 		c.note(p.next(key), "ignored; did you mean %s?", meant)
 	}
+}
+
+// uncloudAdvice returns what replaces a key of uncloud's services, or "".
+func uncloudAdvice(key string) string {
+	switch key {
+	case "x-ports":
+		return "use x-route: HOST:PORT for HTTP and HTTPS, and ports for TCP and UDP"
+	case "x-caddy":
+		return "use x-route and its options"
+	case "x-machines":
+		return "use deploy.placement.constraints, such as node.hostname == NAME"
+	}
+	return ""
 }

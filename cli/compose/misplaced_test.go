@@ -21,6 +21,9 @@ func TestIgnoredKeysAndLabelsAreReported(t *testing.T) {
 		{service("ports: [{target: 80, x-route: a.test}]"), "services.web.x-route?"},
 		{service("environment: {x-route: a.test}"), "services.web.x-route?"},
 		{service("pre_start: [{command: a, x-route: a.test}]"), "services.web.x-route?"},
+		{service("x-ports: [a.test:80/https]"), "web.x-ports: uncloud's key is ignored; use x-route"},
+		{service("x-caddy: Caddyfile"), "use x-route"},
+		{service("x-machines: [h1]"), "use deploy.placement.constraints"},
 		{top("x-route: a.test:80"), "services.NAME.x-route?"},
 		{top("x-conect: [a]"), `"x-connect"?`},
 		{top("networks: {default: {x-allow: []}}"), "services.NAME.x-allow?"},
@@ -42,6 +45,8 @@ func TestIgnoredKeysAndLabelsAreReported(t *testing.T) {
 
 		{"x-environment: &env {A: b}\n" + service("environment: *env"), ""},
 		{"x-routes: {web: &web a.test:80}\n" + service("x-route: *web"), ""},
+		{top("x-ports: [80]"), ""},
+		{service("environment: {x-ports: a}"), ""},
 		{top("x-defaults: {x-route: a.test:80}\nx-context: prod"), ""},
 		{service("x-owner: a, x-group: b, x-logging: c, x-volumes: [], x-casaos: {x-route: d}"), ""},
 		{service("x-route: {host: a.test, port: 80, set_header: {x-route: a}}"), ""},

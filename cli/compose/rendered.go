@@ -37,7 +37,7 @@ func LoadRendered(ctx context.Context, r Rendered) (*Project, error) {
 		}
 		in.files = append(in.files, document{name: d.Name, path: d.Name, content: content, node: d.Root})
 	}
-	return in.load(ctx, r.Stack)
+	return in.load(ctx, newScan(in), r.Stack)
 }
 
 // readFile returns a file that a document refers to.

@@ -42,8 +42,9 @@ type scan struct {
 	ports  int
 	open   []string // the files that are being included
 
-	expanded   expansion
-	extensions extensionTable
+	defaultName string // of a stack that nothing names
+	expanded    expansion
+	extensions  extensionTable
 }
 
 func newScan(in *input) *scan {

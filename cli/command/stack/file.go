@@ -2,7 +2,6 @@ package stack
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -209,32 +208,5 @@ func portable(spec *stackspec.Spec) {
 		for _, ref := range t.ContainerSpec.Configs {
 			ref.ConfigID = ""
 		}
-	}
-}
-
-func stackConfig(s *command.Shell) *command.Command {
-	var (
-		c   composeFlags
-		raw bool
-		f   = &command.Flags{}
-	)
-	c.addFiles(f)
-	f.Toggle(&raw, "skip-interpolation", "Merge the files without interpolating variables")
-	return &command.Command{
-		Name: "config", Operands: "[OPTIONS]", Short: "Print the final compose file, after merging and interpolation",
-		Long:  "Checks the syntax and the standard keys, without connecting to a daemon. 'shoal stack plan' also checks values and x- keys.",
-		Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
-			options := c.options(s.In, "")
-			in, err := kube.Read(options.Files, s.In)
-			if err != nil {
-				return err
-			}
-			if in.Manifests != nil {
-				return errors.New("the files are Kubernetes manifests, which are not merged: check them with 'shoal stack plan'")
-			}
-			options.Streams = in.Streams
-			return compose.Merged(ctx, s.Out, options, raw)
-		},
 	}
 }
