@@ -47,7 +47,7 @@ func Claim(c *volumespec.Claim) Type {
 	return mapping(
 		key("size", "Space to reserve, in binary units such as 20G", size(&c.Size)),
 		key("class", "Volume class", text(&c.Class)),
-		key("access", "Access mode: single-writer, node, one-writer, many or read-only", scalar("text", &c.Access, volumespec.ParseAccess, nil)),
+		key("access", "Access mode", access(&c.Access)),
 		key("per", "One volume for the service, or one for each replica", choice(&c.Per, volumespec.PerService, volumespec.PerReplica)),
 		key("owner", "Owner of a new volume's root directory, as UID or UID:GID", scalar("text", &c.Owner, option.Owner, nil)),
 		onNodeLoss(&c.OnNodeLoss),
@@ -66,6 +66,13 @@ func Claim(c *volumespec.Claim) Type {
 		key("quiesce", "Commands that make snapshots consistent", quiesce(&c.Quiesce)),
 		key("topology", "Where a CSI driver creates the disk", topology(&c.Topology, segments)),
 	)
+}
+
+func access(p *volumespec.Access) Type {
+	t := scalar("word", p, volumespec.ParseAccess, nil)
+	t.Words = oneOfWords(volumespec.SingleWriter, volumespec.SingleNode, volumespec.OneWriter, volumespec.Many, volumespec.ReadOnly).Words
+	t.aliases = []string{"rwop", "RWOP", "rwo", "RWO", "rwx", "RWX", "rox", "ROX"}
+	return t
 }
 
 func failover(f *volumespec.Failover) Type {

@@ -16,7 +16,7 @@ func imageUpdate(p **api.ImageUpdate) Key {
 		key("tz", "Time zone of the schedule", text(&u.TimeZone)),
 		key("min_age", "How long the cluster must have seen the new image", duration(&u.MinAge)),
 	)
-	t := Type{Kind: "text or mapping", Keys: options.Keys, show: mode.show}
+	t := Type{Kind: "word or mapping", Words: mode.Words, Keys: options.Keys, show: mode.show}
 	t.read = func(v Value) {
 		switch v.raw.(type) {
 		case nil:
@@ -35,6 +35,6 @@ func imageUpdate(p **api.ImageUpdate) Key {
 		}
 		return options.write()
 	}
-	const help = "Follow the image's tag, or the base images of a build: auto, notify or off"
+	const help = "Follow the image's tag, or the base images of a build"
 	return Key{Name: "x-image-update", Help: help, Type: t, Section: "Scheduling", Title: "Image updates:"}
 }

@@ -40,6 +40,10 @@ type Type struct {
 	read  func(Value) // also called for an absent value
 	write func() any  // nil: not set
 	show  func() string
+
+	// Only the schema uses these. Unlike Keys, schemaKeys are not suggested for a misplaced key.
+	aliases    []string // of Words
+	schemaKeys func() []Key
 }
 
 // Entry is an exported key. Its value is a scalar, a list or []Entry.

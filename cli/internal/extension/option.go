@@ -1,18 +1,41 @@
 package extension
 
-import "shoal/internal/keyvalue"
+import (
+	"shoal/api/ingress"
+	"shoal/api/rollout"
+	"shoal/internal/keyvalue"
+)
 
 // optionKeys declares a mapping with the options of a flag.
 func optionKeys(options []keyvalue.Option) []Key {
 	keys := make([]Key, 0, len(options)) // this runs for every service
 	for _, o := range options {
-		kind := "text"
-		if o.Repeatable {
-			kind = "text or list"
-		}
-		keys = append(keys, described(o.Name, kind, o.Help))
+		keys = append(keys, key(o.Name, o.Help, optionType(o)))
 	}
 	return keys
+}
+
+// optionType describes an option of a route, a canary or a blue-green update.
+func optionType(o keyvalue.Option) Type {
+	switch o.Name {
+	case "port", "priority", "order", "weight", "redirect_code", "respond", "burst", "min_requests":
+		return Type{Kind: "integer"}
+	case "exact", "string_prefix", "ignore_case", "strip", "allow_http", "plaintext", "merge_slashes", "sticky", "compress", "buffer",
+		"cors_credentials", "optional":
+		return Type{Kind: "boolean"}
+	case "timeout", "cors_max_age", "hold", "max_p95", "retain":
+		return Type{Kind: "duration"}
+	case "tls":
+		return oneOfWords("auto", "dns", ingress.TLSInternal, ingress.TLSOff)
+	case "protocol":
+		return oneOfWords("http", ingress.H2C, ingress.HTTPS)
+	case "promote":
+		return oneOfWords(rollout.PromoteAuto, rollout.PromoteManual)
+	}
+	if o.Repeatable {
+		return Type{Kind: "text or list"}
+	}
+	return Type{Kind: "text"}
 }
 
 // readOption sets an option, and reports whether all its values are valid.

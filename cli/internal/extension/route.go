@@ -113,6 +113,12 @@ func routeKeys(options []ingress.Option) []Key {
 		if hasNames || slices.Contains([]string{"tls", "forward_auth", "error_pages", "canary_cookie"}, k.Name) {
 			keys[i].Kind += " or mapping"
 		}
+		switch k.Name {
+		case "tls":
+			keys[i].schemaKeys = func() []Key { return ownCertificate(&ingress.Route{}).Keys }
+		case "forward_auth":
+			keys[i].schemaKeys = func() []Key { return forwardAuth(&ingress.Route{}).Keys }
+		}
 	}
 	return keys
 }
@@ -126,7 +132,7 @@ func readRouteOptions(r *ingress.Route, options []ingress.Option, m Value) bool 
 		_, isMapping := v.raw.(map[string]any)
 		switch {
 		case isMapping && o.Name == "tls":
-			mapping(key("secret", "", text(&r.TLSSecret).required())).read(v)
+			ownCertificate(r).read(v)
 		case isMapping && o.Name == "forward_auth":
 			forwardAuth(r).read(v)
 			valid = valid && r.ForwardAuth.Service != ""
@@ -143,8 +149,12 @@ func readRouteOptions(r *ingress.Route, options []ingress.Option, m Value) bool 
 	return valid
 }
 
+func ownCertificate(r *ingress.Route) Type {
+	return mapping(key("secret", "", text(&r.TLSSecret).required()))
+}
+
 func forwardAuth(r *ingress.Route) Type {
-	headers := Type{read: func(v Value) {
+	headers := Type{Kind: "text or list", read: func(v Value) {
 		for _, name := range v.oneOrMore() {
 			r.AuthHeaders = append(r.AuthHeaders, name.Text())
 		}

@@ -53,7 +53,7 @@ func Settings(s *api.Settings, scope Scope) []Key {
 		// The loader reads the next three itself, because it checks them against labels and the mode.
 		{
 			Name: "deploy.x-autoscale", OnService: true, Help: "Autoscaling policy",
-			Type: Type{Kind: "text or mapping", Set: orNone(&s.Autoscale, &autoscale.Policy{}, autoscale.Parse)},
+			Type: Type{Kind: "text or mapping", Set: orNone(&s.Autoscale, &autoscale.Policy{}, autoscale.Parse), schemaKeys: autoscaleKeys},
 			Flag: Flag{Name: "autoscale", Kind: "policy", Usage: `Autoscaling policy, such as "cpu=70%,min=2,max=10"; "none" removes it`},
 		},
 		{

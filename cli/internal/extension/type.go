@@ -84,6 +84,15 @@ func boolean(p *bool) Type {
 	return oneWord(p, func(word string) bool { return word == "true" }, nil, "true", "false")
 }
 
+// oneOfWords describes a value that its parent reads.
+func oneOfWords[T ~string](words ...T) Type {
+	t := Type{Kind: "word"}
+	for _, word := range words {
+		t.Words = append(t.Words, string(word))
+	}
+	return t
+}
+
 func command(p *[]string) Type {
 	t := list(p, func(arg *string) Type { return Type{Kind: "text", write: func() any { return *arg }} })
 	t.Kind, t.read = "text or list", func(v Value) { *p = v.command() }
