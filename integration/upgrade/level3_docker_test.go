@@ -47,6 +47,8 @@ func TestUpgradeKeepsRoutes(t *testing.T) {
 	u.awaitRoute(manager, "canary.test", "version 2")
 	certificate := u.siteCertificate(manager)
 	containers := u.startTimes(u.Hosts())
+	user.Expect(t, "shoal cluster upgrade --dry-run", 1, "Before you upgrade:", "merge_slashes", "max_errors", "x-context")
+	user.Expect(t, "shoal cluster upgrade --dry-run | grep -e Traefik -e 'Git sources' -e dispatcher-heartbeat -e 'within 8 s'", 1)
 
 	checkUnchanged := func() {
 		t.Helper()

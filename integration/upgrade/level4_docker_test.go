@@ -51,6 +51,7 @@ func TestUpgradeKeepsSourcesAndLogins(t *testing.T) {
 	u.logIn(u.released)
 	u.createDisk()
 	writer := u.ContainerOf(t, u.worker, "notes")
+	u.checkUpgradeNotes()
 	u.BlockClusterPort(t) // the task of the release cannot even learn of the upgrade
 
 	for _, h := range u.Hosts() {
@@ -73,6 +74,13 @@ func TestUpgradeKeepsSourcesAndLogins(t *testing.T) {
 	u.checkStored()
 	u.admin.Expect(t, "shoal git ls && shoal service inspect shop_web", 0, "compose.override.yaml is deployed too", "OVERRIDE=1")
 	u.admin.Expect(t, "shoal git update -c compose.yaml shop && ! shoal service inspect -f {{.Spec.TaskTemplate.ContainerSpec.Env}} shop_web | grep OVERRIDE", 0)
+}
+
+// checkUpgradeNotes runs a dry run, which fails on these hosts without SSH, but still prints the notes.
+func (u *teamUpgrade) checkUpgradeNotes() {
+	const dryRun = "shoal cluster upgrade --dry-run"
+	u.admin.Expect(u.t, dryRun, 1, "has no SSH destination", "Git sources refuse a commit", "shoal provider update --match", "port_check: off")
+	u.admin.Expect(u.t, dryRun+" | grep -e merge_slashes -e image-expiry", 1) // notes for 1.0.0
 }
 
 // refuseOlderClients has released clients read and write objects that have settings which they do not know.

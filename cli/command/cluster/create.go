@@ -22,7 +22,8 @@ A host that the others cannot reach becomes a worker. After a failure, run the s
 const upgradeHelp = `Installs this program, or --binary, over SSH: on the managers with the leader last, and then on the workers.
 Containers keep running. The next node follows when 'shoal status' passes, and the first problem stops the run.
 After a failure, run the same command again to continue. The upgrade is not finalized.
-Name the nodes that did not come from 'shoal cluster create' or 'shoal node add'; their destinations are then remembered.`
+Name the nodes that did not come from 'shoal cluster create' or 'shoal node add'; their destinations are then remembered.
+Run it with --dry-run first, which also prints the upgrade notes that apply to this cluster.`
 
 func clusterCreateCommand(s *command.Shell) *command.Command {
 	var setup provision.Setup

@@ -37,6 +37,8 @@ type host struct {
 	unsavedRules []string
 	// staged is the path of an uploaded shoal that is not installed yet.
 	staged string
+	// runningVersion is that of its daemon, and stagedVersion that of an upgrade's upload.
+	runningVersion, stagedVersion string
 	// err is why the host could not be inspected.
 	err error
 }
@@ -157,6 +159,7 @@ func (h *host) identify(ctx context.Context) error {
 	version, err := h.api.Version(ctx)
 	h.ClusterID = version.ClusterID
 	h.NodeID = version.NodeID
+	h.runningVersion = version.Version
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/internal/provision/plan"
+	"shoal/cli/internal/provision/upgradenote"
 	"shoal/internal/shellword"
 )
 
@@ -33,31 +34,68 @@ func Upgrade(ctx context.Context, s *command.Shell, manager *client.Client, o Op
 	}
 	defer r.close(ctx)
 	u := &upgrade{run: r, manager: manager}
+	if o.DryRun {
+		return u.dryRun(ctx, destinations)
+	}
 	if err := u.prepare(ctx, destinations); err != nil {
 		return err
 	}
+	u.printPlan()
 	if len(u.outdated) == 0 {
-		fmt.Fprintln(s.Out, "All nodes are up to date.")
 		return nil
-	}
-	fmt.Fprintln(s.Out, "\nPlan: back up the cluster state, and then upgrade in this order:")
-	for _, h := range u.outdated {
-		fmt.Fprintf(s.Out, "  %s: from %s to %s\n", h.Name, h.Shoal.Version, u.describeBinary(h))
-	}
-	fmt.Fprintln(s.Out)
-	if o.DryRun {
-		defer u.unstageAll(ctx, u.outdated)
-		err := each(u.outdated, func(h *host) error { return u.upload(ctx, h) })
-		if err == nil {
-			fmt.Fprintln(s.Out, dryRunPassed)
-		}
-		return err
 	}
 	if err := u.apply(ctx, backUp); err != nil {
 		return stopped(ctx, err)
 	}
 	fmt.Fprintln(s.Out, "\nAll nodes are upgraded. New features are enabled in 24 hours, or by 'shoal cluster finalize', which rules out a downgrade.")
 	return nil
+}
+
+// dryRun prints the notes even if a check fails, because they also apply to an upgrade by hand.
+func (u *upgrade) dryRun(ctx context.Context, destinations []string) error {
+	defer u.printNotes(ctx)
+	if err := u.prepare(ctx, destinations); err != nil {
+		return err
+	}
+	u.printPlan()
+	if len(u.outdated) == 0 {
+		return nil
+	}
+	defer u.unstageAll(ctx, u.outdated)
+	err := each(u.outdated, func(h *host) error { return u.upload(ctx, h) })
+	if err == nil {
+		fmt.Fprintln(u.shell.Out, dryRunPassed)
+	}
+	return err
+}
+
+func (u *upgrade) printPlan() {
+	out := u.shell.Out
+	if len(u.outdated) == 0 {
+		fmt.Fprintln(out, "All nodes are up to date.")
+		return
+	}
+	fmt.Fprintln(out, "\nPlan: back up the cluster state, and then upgrade in this order:")
+	for _, h := range u.outdated {
+		fmt.Fprintf(out, "  %s: from %s to %s\n", h.Name, h.Shoal.Version, u.describeBinary(h))
+	}
+	fmt.Fprintln(out)
+}
+
+// printNotes takes this program for the target until a host has told the version of --binary.
+func (u *upgrade) printNotes(ctx context.Context) {
+	versions := upgradenote.Upgrade{Target: u.shell.Version}
+	for _, h := range u.nodes {
+		versions.Running = append(versions.Running, h.runningVersion)
+		b, hasBinary := u.available[h.Arch()]
+		isInstalled := hasBinary && !plan.Replacement(h.Facts, b).Upload
+		if isInstalled {
+			versions.Target = h.Shoal.Version
+		} else if h.stagedVersion != "" {
+			versions.Target = h.stagedVersion
+		}
+	}
+	upgradenote.Print(ctx, u.shell.Out, u.manager, versions)
 }
 
 func (u *upgrade) describeBinary(h *host) string {
@@ -171,6 +209,7 @@ func (u *upgrade) upload(ctx context.Context, h *host) error {
 		return nil
 	}
 	version, err := u.stage(ctx, h, install)
+	h.stagedVersion = version
 	if text := plan.CheckVersion(h.Facts, version); err == nil && text != "" {
 		h.unstage(ctx, install)
 		return errors.New(text)
