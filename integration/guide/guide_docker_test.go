@@ -38,6 +38,7 @@ func TestGuides(t *testing.T) {
 
 	t.Run("CI", func(t *testing.T) { NewReader(t, s).Follow(t, "docs/guides/ci.md") })
 	t.Run("Helm", func(t *testing.T) { NewReader(t, s).Follow(t, "docs/guides/helm.md") })
+	t.Run("OnCall", func(t *testing.T) { followOnCall(t, s, "docs/guides/on-call.md") })
 	url, bucket := s.StartS3(t) // it must outlast the guide that stores the repository
 	t.Run("PostgresAndHosts", func(t *testing.T) {
 		tiertest.FullOnly(t)

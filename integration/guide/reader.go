@@ -96,7 +96,7 @@ func (r *Reader) expand(text string) string {
 }
 
 var (
-	queryCommand = regexp.MustCompile(`^(curl .*https:|shoal \w+ (ls|ps)|.* postgres-ha times)`)
+	queryCommand = regexp.MustCompile(`^(curl .*https:|shoal (\w+ )?(ls|ps)|.* postgres-ha times)`)
 	printedToken = regexp.MustCompile(`(SHM[A-Z]+-1-)\S+`)
 )
 

@@ -45,12 +45,12 @@ func Redis() RootFS {
 	return RootFS{Name: "redis", Packages: []string{"redis-server"}, Programs: []string{"usr/bin/redis-*"}}
 }
 
-// PostgreSQL contains postgres, initdb, psql and pg_isready, without JIT or extensions.
+// PostgreSQL contains postgres, initdb, psql, pg_isready and pg_dump, without JIT or extensions.
 func PostgreSQL() RootFS {
 	const bin, lib = "usr/lib/postgresql/*/bin/", "usr/lib/postgresql/*/lib/"
 	return RootFS{
 		Name: "postgres", Packages: []string{"postgresql"},
-		Programs: []string{bin + "postgres", bin + "initdb", bin + "psql", bin + "pg_isready"},
+		Programs: []string{bin + "postgres", bin + "initdb", bin + "psql", bin + "pg_isready", bin + "pg_dump"},
 		Files:    []string{lib + "plpgsql.so", lib + "dict_snowball.so", "usr/share/postgresql", "usr/share/zoneinfo/Etc"},
 	}
 }
