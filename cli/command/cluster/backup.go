@@ -19,9 +19,14 @@ import (
 	"shoal/internal/nodeport"
 )
 
-const backupCommands = `Related Commands:
-  shoal volume repository create   Store a repository, which then gets the cluster state every hour
-  shoal volume backup              Back up a volume now; x-claim in a compose file sets a schedule
+const backupCommands = `To schedule backups, store a repository. It gets the cluster state every hour, and each volume that names it in the compose file:
+  volumes:
+    data:
+      x-claim: {backup: {to: REPOSITORY, schedule: "0 3 * * *", keep: 7}}
+
+Related Commands:
+  shoal volume repository create   Store a repository in S3 or in a shared directory
+  shoal volume backup              Back up a volume now
   shoal volume backups             List all backups of a volume
   shoal volume verify              Test a backup by restoring it to a temporary location
   shoal volume restore             Restore a volume, or some of its files

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	heartbeatUsage   = "Mark a node down after three times this period without a heartbeat; up to 5s, after 8s"
+	heartbeatUsage   = "Heartbeat period. A node is down after 8s without a heartbeat, or after three periods if the period is above 5s"
 	defaultHeartbeat = 5 * time.Second
 )
 

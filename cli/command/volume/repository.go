@@ -65,7 +65,8 @@ func createRepository(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "create", Operands: "[OPTIONS] NAME --repo URL --password-secret NAME", Short: "Store a backup repository",
 		Long: "A node opens the repository, or initializes a missing one. By default, the cluster's state and built images are\n" +
-			"backed up to it every hour, keeping the last 24, 7 daily and 4 weekly backups. Claims use it with --backup-to.",
+			"backed up to it every hour, keeping the last 24, 7 daily and 4 weekly backups. For volumes, see 'shoal backup --help'.\n" +
+			"Choose a password, and store it first: shoal secret create backup-password FILE",
 		Flags: f, Min: 1, Max: 1,
 		Run: s.Each(func(ctx context.Context, api *client.Client, name string) error {
 			r := volumespec.StoredRepository{Repository: volumespec.Repository{Name: name}, Cluster: defaultStateSchedule()}

@@ -38,7 +38,7 @@ func newSpecFlags() *specFlags {
 	f.Text(&f.caFile, "ca-file", "PEM file with a further authority for HTTPS")
 	f.Text(&spec.RegistrySecret, "registry-secret", "Secret with a Docker config.json, for private images")
 	f.ageKey = stack.AddAgeKeyFlag(f.Flags)
-	command.AddListTo(f.Flags, &spec.Grants, "grant", "Allow the commits more, such as build, host:shop.example.com or network:NAME")
+	command.AddListTo(f.Flags, &spec.Grants, "grant", "Permission that the compose file needs, such as build, host:shop.example.com or network:NAME")
 	f.wait.Add(f.Flags)
 	return f
 }
