@@ -59,7 +59,7 @@ func findAbsent(ctx context.Context, manager *client.Client, level int) map[cond
 		absent[hasScheduledBackups] = !slices.ContainsFunc(claims, func(c volumespec.ClaimStatus) bool { return c.Backup != nil })
 		absent[hasStandbyCopies] = !slices.ContainsFunc(claims, func(c volumespec.ClaimStatus) bool { return c.Standby != nil })
 	}
-	if level > 0 && level < teamLevel {
+	if predatesTeams := level > 0 && level < teamLevel; predatesTeams {
 		absent[hasGitSources] = true
 		absent[hasProviders] = true
 	}

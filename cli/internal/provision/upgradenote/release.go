@@ -28,9 +28,10 @@ func from110() []note {
 		{inScripts, always, "A program that removes a setting of 1.1.0 through the HTTP API needs [a " +
 			"header](reference/api.md#versions-and-unknown-fields)."},
 		{duringUpgrade, always, "To [keep the logs of removed tasks](logs.md#retention), set `log-retention: 7d` in each node's " +
-			"`/etc/shoal/daemon.yaml`. Only nodes that join later keep them by default."},
+			"`/etc/shoal/daemon.yaml` as you upgrade it. Only nodes that join later keep them by default."},
 		{beforeFinalizing, hasRoutes, "Deploys will send GET requests to the path of each route, and [fail a version that responds " +
-			"worse](verdicts.md). Set `port_check: off` on a route where that request has an effect, or where an error is intended."},
+			"worse](verdicts.md). Set `port_check: off` on a route where that request has an effect, or where an error is intended. " +
+			"A cluster that comes from 1.0.0 or earlier accepts the option only after finalization."},
 		{afterFinalizing, hasProviders, "Run `shoal provider update --match first` or `all` if the rules of an existing provider should see " +
 			"the claims of UserInfo."},
 		{afterFinalizing, hasProviders, "Removing a login rule or a provider now revokes what its users have created. Check `shoal token ls`, " +
