@@ -82,6 +82,10 @@ func (r *reference) rows(prefix string, keys []Key) {
 		} else {
 			r.first[signature.String()] = path
 		}
+		if path == "x-route-options" { // its keys are consecutive ones of x-route
+			help += fmt.Sprintf("; each NAME has the keys of `x-route` from `%s` to `%s`", inner[0].Name, inner[len(inner)-1].Name)
+			inner = nil
+		}
 		fmt.Fprintf(r, "| `%s` | %s | %s |\n", path, kind, help)
 		r.rows(below+".", inner)
 	}
