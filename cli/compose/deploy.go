@@ -40,7 +40,8 @@ func (c *converter) mode(p path, s types.ServiceConfig, d *types.DeployConfig) (
 	}
 	c.oneOf(p.next("deploy", "mode"), d.Mode, "replicated", "global", "replicated-job", "global-job")
 	mode := d.Mode
-	if mode == "" && c.awaited[s.Name] {
+	isScheduled := s.Extensions["x-schedule"] != nil || d.Extensions["x-schedule"] != nil
+	if mode == "" && (c.awaited[s.Name] || isScheduled) {
 		mode = "replicated-job" // which can complete; a service is to run
 	}
 	if strings.HasSuffix(mode, "-job") && d.UpdateConfig != nil {

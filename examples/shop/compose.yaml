@@ -27,7 +27,7 @@ services:
   report:
     <<: *app
     command: [python, report.py]
-    deploy: {mode: replicated-job, x-schedule: "0 3 * * *"}
+    x-schedule: "0 3 * * *"
 
   db:
     image: postgres:17
