@@ -54,9 +54,15 @@ func statusOf(ctx context.Context, s *command.Shell, c *client.Client, name stri
 	if whyErr != nil && !errdefs.IsNotFound(whyErr) {
 		return status{}, whyErr
 	}
+	if isOtherObject := why.Name == name && why.Kind != "stack" && why.Kind != "service"; isOtherObject {
+		return status{Why: why}, nil
+	}
 	all, err := list(ctx, s, c)
-	if err != nil {
+	if err != nil && whyErr != nil {
 		return status{}, err
+	}
+	if err != nil {
+		s.Warn([]string{"cannot read the applications: " + err.Error()})
 	}
 	i := slices.IndexFunc(all, func(a *application) bool { return a.Name == name })
 	switch {
