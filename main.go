@@ -13,7 +13,7 @@ import (
 )
 
 // version is also that of the packages, and the first one in CHANGELOG.md. make VERSION=… overrides it.
-var version = "1.2.0-dev"
+var version = "1.2.0"
 
 func main() {
 	os.Exit(run())
