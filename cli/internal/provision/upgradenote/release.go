@@ -24,7 +24,7 @@ func from110() []note {
 		{inScripts, hasVolumeMounts, "Renaming a service that writes to a volume needs `--prune` or `--allow-second-writer`, even if its tag " +
 			"changes too."},
 		{inScripts, always, "A new certificate without `--role` works only on managers with a leader, unless it is `--irrevocable`. Earlier " +
-			"certificates stay unlisted until they expire."},
+			"ones are not listed, and keep full control until they expire or you run `shoal ca rotate`."},
 		{inScripts, always, "A program that removes a setting of 1.1.0 through the HTTP API needs [a " +
 			"header](reference/api.md#versions-and-unknown-fields)."},
 		{duringUpgrade, always, "To [keep the logs of removed tasks](logs.md#retention), set `log-retention: 7d` in each node's " +
@@ -36,6 +36,8 @@ func from110() []note {
 			"the claims of UserInfo."},
 		{afterFinalizing, hasProviders, "Removing a login rule or a provider now revokes what its users have created. Check `shoal token ls`, " +
 			"and [give pipelines' tokens another owner](access-control.md#end-access). A token whose creator no longer exists is owned by that name."},
+		{afterFinalizing, hasRoutes, "A service that 1.1.0 stored with any update setting pauses a bad release instead of rolling it back. " +
+			"To change that, run `shoal service update --update-failure-action rollback SERVICE`."},
 		{fromThenOn, hasGitSources, "Git sources refuse a commit that would take a value or a directory from a running service. Existing " +
 			"sources keep reading `compose.override.yaml`, and keep accepting unset variables and undecrypted files."},
 	}
@@ -54,6 +56,7 @@ func stepsFrom100() []note {
 			"three periods."},
 		{duringUpgrade, always, "Images that no revision uses now [expire](disk-space.md#expiry). To keep them, set `image-expiry` to 0 in " +
 			"each node's configuration file as you upgrade it."},
+		{duringUpgrade, hasVolumeMounts, "Upgrade a node before you move a volume to it. With 1.0.0, an image's `VOLUME` can hide the data."},
 		{beforeFinalizing, hasVolumeMounts, "Give large caches the label `shoal.volume.backup=false`. A backup will include [all volumes that " +
 			"its task writes to](backups.md#several-volumes), even those without a schedule."},
 		{beforeFinalizing, hasRoutes, "Tasks will receive paths with repeated slashes unchanged. If an application cannot handle that, add the " +
