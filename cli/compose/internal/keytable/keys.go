@@ -95,7 +95,7 @@ func serviceRules() []Rule {
 		{s + ".depends_on.*", "condition required restart", honoured, "as in Compose"},
 		{s, "links", honoured, "adds a dependency and an alias on shared networks"},
 		{s, "container_name", noted, "container names are generated; this name becomes a network alias"},
-		{s, "attach", noted, "deploy does not show logs; use `shoal stack logs`"},
+		{s, "attach", noted, "deploy does not show logs; use `shoal logs`"},
 		{s, "develop", noted, "only used by `docker compose watch`"},
 		{s, "healthcheck", honoured, "a task receives traffic once it is healthy"},
 		{s + ".healthcheck", "test interval timeout retries start_period start_interval disable", honoured, "as in Compose"},
