@@ -9,9 +9,11 @@ import (
 	"github.com/docker/docker/api/types/registry"
 
 	"shoal/api/access"
+	"shoal/api/imagespec"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
+	"shoal/internal/pin"
 	"shoal/internal/wire"
 	"shoal/manager"
 	"shoal/manager/authz"
@@ -61,9 +63,21 @@ func (n *Node) inspectDistribution(w http.ResponseWriter, r *http.Request) {
 		stack = ""
 	}
 	name := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, "/distribution/"), "/json")
-	r = r.Clone(r.Context())
-	r.Header.Set(registry.AuthHeader, mgr.View().RegistryAuth(stack, name, r.Header.Get(registry.AuthHeader)))
-	n.engine.InspectDistribution(w, r)
+	auth := mgr.View().RegistryAuth(stack, name, r.Header.Get(registry.AuthHeader))
+	isValid := imagespec.RegistryOf(name) != ""
+	deploysWithLogin := stack != "" && auth != "" // Docker's clients name no stack, and get the engine's own response
+	if !isValid || !deploysWithLogin {
+		r = r.Clone(r.Context())
+		r.Header.Set(registry.AuthHeader, auth)
+		n.engine.InspectDistribution(w, r)
+		return
+	}
+	found, err := n.engine.ResolveImage(r.Context(), name, auth)
+	if err != nil {
+		httperr.Write(w, pin.MarkRefusedLogin(err))
+		return
+	}
+	wire.WriteJSON(w, found)
 }
 
 func offerImage(own *worker.Worker, rights access.Rights, r *http.Request) (stackspec.ImageOfferResponse, error) {

@@ -29,7 +29,10 @@ func CheckImage(image string) error {
 // PinImage fixes the image to the digest that its tag has now. It returns a
 // warning instead when the registry does not tell.
 func PinImage(ctx context.Context, api *client.Client, t *swarm.TaskSpec, auth string) (warning string) {
-	return pin.Resolve(ctx, api, t, auth)
+	if pin.Resolve(ctx, api, t, auth) != nil {
+		return pin.Warning(t.ContainerSpec.Image)
+	}
+	return ""
 }
 
 // RegistryAuth reads the user's credentials for the image's registry, in the

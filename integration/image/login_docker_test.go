@@ -42,7 +42,8 @@ func clusterLogin(t *testing.T, s *harness.RegistrySite) {
 
 	harness.Must(t, s.Registry.SetPassword(harness.RegUser, harness.RegHash))
 	defer func() { harness.Must(t, s.Registry.SetPassword(harness.RegUser, harness.RegNewHash)) }()
-	admin.Expect(t, "TAG=2 shoal deploy team-a; shoal registry ls", 0, "the registry denies access", "rejected the user name or the password")
+	admin.Expect(t, "TAG=2 shoal deploy team-a", 1, "the registry refuses the login", "shoal registry login "+s.Registry.Addr)
+	admin.Expect(t, "TAG=2 shoal deploy --resolve-image changed team-a && shoal registry ls", 0, "rejected the user name or the password")
 	harness.WaitFor(t, "the problem", func() (string, bool) {
 		out, _ := harness.ExitCode(t, s.Host(1), "problems")
 		return out, strings.Contains(out, "shoal registry login --username "+harness.RegUser+" "+s.Registry.Addr)

@@ -54,17 +54,13 @@ type Inspector interface {
 	DistributionInspect(ctx context.Context, image, auth string) (registry.DistributionInspect, error)
 }
 
-// Resolve is [Image] for clients, to which a failure is only a warning.
-func Resolve(ctx context.Context, api Inspector, t *swarm.TaskSpec, auth string) (warning string) {
+// Resolve is [Image] for clients. Most of them report its error with [Warning].
+func Resolve(ctx context.Context, api Inspector, t *swarm.TaskSpec, auth string) error {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	err := Image(t, func(image string) (registry.DistributionInspect, error) {
+	return Image(t, func(image string) (registry.DistributionInspect, error) {
 		return api.DistributionInspect(ctx, image, auth)
 	})
-	if err != nil {
-		return Warning(t.ContainerSpec.Image)
-	}
-	return ""
 }
 
 // Warning is what Docker says where an image could not be pinned.

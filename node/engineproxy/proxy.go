@@ -107,7 +107,9 @@ func (e *Proxy) distribution(ctx context.Context, image, auth string) (found reg
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return found, fmt.Errorf("the Docker Engine returned %s for the digest of %s", response.Status, image)
+		const maxErrorBytes = 4 << 10
+		body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBytes)) // the status is enough for an error
+		return found, fmt.Errorf("the Docker Engine returned %s for the digest of %s: %w", response.Status, image, httperr.Parse(response.StatusCode, body))
 	}
 	return found, json.NewDecoder(response.Body).Decode(&found)
 }

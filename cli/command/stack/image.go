@@ -1,20 +1,19 @@
 package stack
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sync"
 
-	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/filters"
-	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
+	"shoal/api/imagespec"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
-	"shoal/internal/enginerr"
 	"shoal/internal/pin"
 )
 
@@ -22,7 +21,6 @@ import (
 type imageFlags struct {
 	resolve      string
 	registryAuth bool
-	warnOnce     bool // for each image, instead of for each service
 }
 
 func (i *imageFlags) add(f *command.Flags) {
@@ -49,7 +47,9 @@ func resolveImages(ctx context.Context, s *command.Shell, api *client.Client, i 
 	}
 	var (
 		all      sync.WaitGroup
+		logins   = loginCache{}
 		warnings = make([]string, len(spec.Services))
+		errs     = make([]error, len(spec.Services))
 	)
 	for n := range spec.Services {
 		service := &spec.Services[n]
@@ -58,15 +58,18 @@ func resolveImages(ctx context.Context, s *command.Shell, api *client.Client, i 
 			continue
 		}
 		if i.registryAuth {
-			if service.RegistryAuth, err = s.RegistryAuth(c.Image); err != nil {
+			if service.RegistryAuth, err = logins.authFor(s, c.Image); err != nil {
 				return fmt.Errorf("service %s: %w", service.Name, err)
 			}
 		}
-		all.Go(func() { warnings[n] = resolveImage(ctx, api, i.resolve, service, running[service.Name]) })
+		all.Go(func() { warnings[n], errs[n] = resolveImage(ctx, api, i.resolve, service, running[service.Name]) })
 	}
 	all.Wait()
+	if err := cmp.Or(errs...); err != nil {
+		return err
+	}
 	for n, warning := range warnings {
-		if i.warnOnce && slices.Contains(warnings[:n], warning) {
+		if slices.Contains(warnings[:n], warning) {
 			warnings[n] = ""
 		}
 	}
@@ -74,46 +77,64 @@ func resolveImages(ctx context.Context, s *command.Shell, api *client.Client, i 
 	return ctx.Err()
 }
 
+// loginCache has the user's credentials by registry, so that missing ones cause one warning.
+type loginCache map[string]string
+
+func (c loginCache) authFor(s *command.Shell, image string) (string, error) {
+	host := imagespec.RegistryOf(image)
+	if auth, isKnown := c[host]; isKnown {
+		return auth, nil
+	}
+	auth, err := s.RegistryAuth(image)
+	if err == nil {
+		c[host] = auth
+	}
+	return auth, err
+}
+
 // resolveImage leaves a service with the very image that it runs, where the file
 // says the same name and either nobody wants to know what that is now, or the
 // registry does not tell: its tasks would be replaced for nothing.
-func resolveImage(ctx context.Context, api *client.Client, when string, s *stackspec.Service, running swarm.ServiceSpec) (warning string) {
+// A refused login is an error then, because every later deploy would keep the old image too.
+func resolveImage(ctx context.Context, api *client.Client, when string, s *stackspec.Service, running swarm.ServiceSpec) (warning string, _ error) {
 	t := &s.TaskTemplate
 	same := running.TaskTemplate.ContainerSpec != nil && pin.SameImage(running.TaskTemplate.ContainerSpec.Image, t.ContainerSpec.Image)
-	asked := &lastError{Inspector: api}
-	if when == "always" || when == "changed" && !same {
-		if warning = pin.Resolve(ctx, asked, t, s.RegistryAuth); warning == "" {
-			return ""
+	asksRegistry := when == "always" || when == "changed" && !same
+	var errLookup error
+	if asksRegistry {
+		if errLookup = pin.Resolve(ctx, api, t, s.RegistryAuth); errLookup == nil {
+			return "", nil
 		}
+		warning = pin.Warning(t.ContainerSpec.Image)
 	}
 	if !same {
-		return warning
+		return warning, nil
 	}
-	c, now := *t.ContainerSpec, running.TaskTemplate.ContainerSpec.Image
-	if warning != "" && now != c.Image {
-		warning = fmt.Sprintf("image %s could not be accessed on a registry: service %s keeps its current image, %s", c.Image, s.Name, now)
-		if errdefs.IsUnauthorized(asked.err) || errdefs.IsPermissionDenied(asked.err) || enginerr.RegistryDenied.Matches(fmt.Sprint(asked.err)) {
-			warning += "; the registry denies access, and 'shoal registry ls' shows whether a working login covers this stack"
-		}
-	} else {
-		warning = ""
+	asked := t.ContainerSpec.Image
+	keepImage(t, running.TaskTemplate)
+	kept := t.ContainerSpec.Image
+	if errLookup == nil || kept == asked {
+		return "", nil
 	}
-	c.Image, t.ContainerSpec = now, &c
-	if p := running.TaskTemplate.Placement; p != nil {
-		keepPlatforms(t, p.Platforms)
+	if pin.IsRefusedLogin(errLookup) {
+		return "", fmt.Errorf("service %s: the registry refuses the login for image %s; renew it with 'shoal registry login %s', "+
+			"or with 'docker login' if you use --with-registry-auth; to keep the running images, pass --resolve-image changed",
+			s.Name, asked, imagespec.RegistryOf(asked))
 	}
-	return warning
+	warning = fmt.Sprintf("image %s could not be accessed on a registry: service %s keeps its current image, %s", asked, s.Name, kept)
+	if pin.IsDenied(errLookup) {
+		warning += "; the registry denies access, and 'shoal registry ls' shows whether a working login covers this stack"
+	}
+	return warning, nil
 }
 
-// lastError records why a registry has given no digest.
-type lastError struct {
-	pin.Inspector
-	err error
-}
-
-func (l *lastError) DistributionInspect(ctx context.Context, image, auth string) (found registry.DistributionInspect, _ error) {
-	found, l.err = l.Inspector.DistributionInspect(ctx, image, auth)
-	return found, l.err
+func keepImage(t *swarm.TaskSpec, running swarm.TaskSpec) {
+	container := *t.ContainerSpec
+	container.Image = running.ContainerSpec.Image
+	t.ContainerSpec = &container
+	if running.Placement != nil {
+		keepPlatforms(t, running.Placement.Platforms)
+	}
 }
 
 // keepPlatforms: those that an image exists for go with the image.

@@ -15,10 +15,7 @@ import (
 type ImageFlags struct{ flags imageFlags }
 
 // Add registers the flags in f.
-func (i *ImageFlags) Add(f *command.Flags) {
-	i.flags.add(f)
-	i.flags.warnOnce = true
-}
+func (i *ImageFlags) Add(f *command.Flags) { i.flags.add(f) }
 
 // Resolve pins the images of a release's services and hooks, except those in skip, and
 // adds credentials. Hooks have no running service, so the previous ones stand in for it.

@@ -98,8 +98,8 @@ func editService(ctx context.Context, r request) (outcome, error) {
 	}
 	var warnings []string
 	if r.text("image") != "" {
-		if warning := pin.Resolve(client.WithStack(ctx, edited.Labels[stackspec.Label]), r.Client, &edited.TaskTemplate, ""); warning != "" {
-			warnings = []string{warning}
+		if pin.Resolve(client.WithStack(ctx, edited.Labels[stackspec.Label]), r.Client, &edited.TaskTemplate, "") != nil {
+			warnings = []string{pin.Warning(edited.TaskTemplate.ContainerSpec.Image)}
 		}
 	}
 	response, err := r.Client.UpdateService(ctx, service.ID, service.Version, api.ServiceSpec{ServiceSpec: edited}, client.UpdateServiceOptions{})
