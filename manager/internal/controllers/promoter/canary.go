@@ -29,6 +29,7 @@ const (
 type verdict struct {
 	failure string // why to abort
 	doubt   string // why not to advance yet
+	isQuiet bool   // too few requests are the only doubt
 }
 
 // judge ignores slow and abandoned requests in the first quarter of the hold, when caches and compilers warm up.
@@ -54,6 +55,7 @@ func (w *window) judge() verdict {
 		v = verdict{doubt: cmp.Or(v.failure, v.doubt)}
 	}
 	if got := all.total.canary.Requests; got < *c.MinRequests {
+		v.isQuiet = v.doubt == ""
 		v.doubt = fmt.Sprintf("only %d requests have reached it through routes, and min_requests is %d", got, *c.MinRequests)
 	}
 	return v

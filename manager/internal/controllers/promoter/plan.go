@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/gitspec"
 	"shoal/api/rollout"
+	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/manager/control"
 	"shoal/manager/orchestrator/disruption"
@@ -93,6 +96,7 @@ func (p *planner) canary() []state.Change {
 	verdict := w.judge()
 	if !ready {
 		verdict.doubt = "not all new tasks are ready"
+		verdict.isQuiet = false
 	}
 	// A new leader has only just begun to count, and hanging requests take time to show.
 	isObserved := p.now.Sub(w.began) >= min(c.Hold/2, 2*hangTime(c))
@@ -111,11 +115,37 @@ func (p *planner) canary() []state.Change {
 	case held >= c.Hold && isObserved && verdict.doubt == "":
 		return p.moveTo(r.AtStep(r.Step+1, p.now))
 	case min(held, p.now.Sub(w.began)) >= patience*c.Hold:
-		next := *r
-		next.Paused, next.Reason = true, fmt.Sprintf("after %s, %s", patience*c.Hold, verdict.doubt)
-		return p.moveTo(next)
+		return p.endUndecidedStep(verdict)
 	}
 	return nil
+}
+
+// endUndecidedStep leaves the decision to a user. Nobody watches an automatic image update, which often
+// runs at night: it continues without traffic, unless min_requests is set, and is aborted for any other doubt.
+func (p *planner) endUndecidedStep(v verdict) []state.Change {
+	next := *p.service.Rollout
+	reason := fmt.Sprintf("after %s, %s", patience*next.Strategy.Canary.Hold, v.doubt)
+	if !isImageUpdate(p.view, p.service) {
+		next.Paused = true
+		next.Reason = reason
+		return p.moveTo(next)
+	}
+	needsRequests := query.Deref(p.view.UpdateStrategy(p.service).Canary).MinRequests != nil
+	if v.isQuiet && !needsRequests {
+		return p.moveTo(next.AtStep(next.Step+1, p.now))
+	}
+	return p.abort(api.VerdictCanaryLimit, reason)
+}
+
+// isImageUpdate reports whether x-image-update has started the rollout of a service.
+func isImageUpdate(v *state.View, s *state.Service) bool {
+	stack := v.Stack(s.Spec.Labels[stackspec.Label])
+	if stack == nil || !stack.Since.Equal(s.Rollout.StartedAt) {
+		return false
+	}
+	deploy := query.Deref(v.StackRevision(stack.Name, stack.Revision))
+	isRebuild := strings.HasPrefix(deploy.Message, gitspec.BaseUpdateMessage(deploy.Commit.Short(), ""))
+	return deploy.Author == stackspec.Automatic || isRebuild
 }
 
 // ready reports whether the new tasks of the current step have been ready for the monitor period.
