@@ -23,7 +23,7 @@ func Command(s *command.Shell) *command.Command {
 		Commands: []*command.Command{login(s), list(s), {
 			Name: "logout", Operands: "REGISTRY [REGISTRY...]", Short: "Remove logins", Min: 1, Max: -1,
 			Run: s.Each(func(ctx context.Context, api *client.Client, host string) error {
-				return api.RemoveRegistryLogin(ctx, imagespec.NormalizeRegistry(host))
+				return logout(ctx, s, api, imagespec.NormalizeRegistry(host))
 			}),
 		}},
 	}
