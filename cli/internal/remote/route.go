@@ -55,11 +55,15 @@ func parseConfig(text string) (route Route, hostname string) {
 	return route, hostname
 }
 
-// withProxyAdvice extends the error of a login through a jump host. ssh discards that host's own
+// withLoginAdvice adds the next step to the error of a login. ssh discards a jump host's own
 // message, such as "Permission denied", if the login is to be shared.
-func withProxyAdvice(err error, d Destination, route Route) error {
-	if !route.Proxied {
-		return err
+func withLoginAdvice(err error, d Destination, route Route) error {
+	isRefused := strings.Contains(err.Error(), "Permission denied (") || strings.Contains(err.Error(), "Too many authentication failures")
+	if isRefused {
+		err = fmt.Errorf("%w\n    Check the user name. To use another key, run 'ssh-add KEY', or set IdentityFile for %s in ~/.ssh/config", err, d.Host)
 	}
-	return fmt.Errorf("%w\n    To see errors of the jump host or ProxyCommand, run: ssh -S none %s true", err, shellword.Join(d.args()))
+	if route.Proxied {
+		err = fmt.Errorf("%w\n    To see errors of the jump host or ProxyCommand, run: ssh -S none %s true", err, shellword.Join(d.args()))
+	}
+	return err
 }

@@ -76,7 +76,7 @@ func (s *Session) Login(ctx context.Context) (Login, error) {
 	out, err := s.exec(ctx, strings.NewReader(script), "sh")
 	if err != nil {
 		route, _ := s.Route(ctx) // without it, the error gets no advice
-		return Login{}, withProxyAdvice(err, s.Destination, route)
+		return Login{}, withLoginAdvice(err, s.Destination, route)
 	}
 	noise, line, _ := strings.Cut(out, "shoal-login ")
 	fields := strings.Fields(line)

@@ -71,8 +71,8 @@ func (l SharedLogin) Start(argv ...string) (*Process, error) {
 	return start(l.destination.Host, append(l.args(), shellword.Join(argv)))
 }
 
-// WithAdvice adds the next step to the error of a failed login, where ssh hides the cause.
-func (l SharedLogin) WithAdvice(err error) error { return withProxyAdvice(err, l.destination, l.route) }
+// WithAdvice adds the next step to the error of a failed login.
+func (l SharedLogin) WithAdvice(err error) error { return withLoginAdvice(err, l.destination, l.route) }
 
 // Prompt logs in on the terminal, where ssh can ask for a passphrase or about a host key.
 // It reports whether Start can now use that login.
