@@ -17,6 +17,8 @@ import (
 	"helm.sh/helm/v4/pkg/getter"
 	"helm.sh/helm/v4/pkg/helmpath"
 	"helm.sh/helm/v4/pkg/repo/v1"
+
+	"shoal/internal/yamlalias"
 )
 
 // repository is an HTTP chart repository.
@@ -99,6 +101,9 @@ func (r *repository) refresh(ctx context.Context) error {
 		Config: &repo.Entry{Name: r.name, URL: r.url}, CachePath: dir,
 		Client: getterFunc(func(href string) (*bytes.Buffer, error) {
 			body, err := get(ctx, href, r.url, r.options, maxIndexBytes)
+			if err == nil && yamlalias.Check(body.String()) != nil {
+				return nil, fmt.Errorf("the YAML aliases of index.yaml expand to more than %d MiB", yamlalias.MaxBytes>>20)
+			}
 			downloaded = err == nil
 			return body, err
 		}),

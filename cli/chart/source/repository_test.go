@@ -199,3 +199,13 @@ func TestPlainHTTPIsImpliedOnlyOnLoopback(t *testing.T) {
 	ref := strings.Replace(serve(t, http.NotFoundHandler()), "http", "oci", 1) + "/db"
 	refused(t, locateError(t, ref, Options{Version: "1.0.0"}), "not found in the registry")
 }
+
+func TestAliasesOfAnIndexAreLimited(t *testing.T) {
+	setup(t)
+	index := "apiVersion: v1\nentries: {}\nannotations:\n  a: &a " + strings.Repeat("x", 1<<20) + "\n"
+	for _, key := range "bcdefghijk" {
+		index += "  " + string(key) + ": *a\n"
+	}
+	url := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(index)) }))
+	refused(t, locateError(t, "web", Options{Repo: url}), "aliases of index.yaml")
+}
