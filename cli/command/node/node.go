@@ -147,7 +147,12 @@ func nodeRemove(s *command.Shell) *command.Command {
 			if err := confirmRemoval(ctx, s, api, ref, force, yes); err != nil {
 				return err
 			}
-			return api.NodeRemove(ctx, ref, swarm.NodeRemoveOptions{Force: force})
+			node, _, _ := api.NodeInspectWithRaw(ctx, ref) // the removal reports the error
+			if err := api.NodeRemove(ctx, ref, swarm.NodeRemoveOptions{Force: force}); err != nil {
+				return err
+			}
+			warnAboutFirewalls(ctx, s, api, node)
+			return nil
 		}),
 	}
 }
