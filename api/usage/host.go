@@ -19,3 +19,18 @@ type Disk struct {
 	Total int64  `json:"total"`
 	Free  int64  `json:"free"`
 }
+
+// Fullest returns the disk with the smallest share of free space, and false if none has a size.
+func Fullest(disks []Disk) (fullest Disk, ok bool) {
+	least := 1.0
+	for _, d := range disks {
+		if d.Total <= 0 {
+			continue
+		}
+		if free := float64(d.Free) / float64(d.Total); free <= least {
+			least = free
+			fullest = d
+		}
+	}
+	return fullest, fullest.Total > 0
+}

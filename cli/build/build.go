@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
@@ -25,6 +24,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/internal/imagebuild"
+	"shoal/internal/pin"
 )
 
 // Image is one image to build: a build section with its paths made absolute
@@ -286,27 +286,19 @@ func namesRegistry(ref string) bool {
 	return found && (strings.ContainsAny(host, ".:") || host == "localhost")
 }
 
-func withTag(ref string) string {
-	named, err := reference.ParseNormalizedNamed(ref)
-	if err != nil {
-		return ref
-	}
-	return reference.FamiliarString(reference.TagNameOnly(named))
-}
-
 // SetImage changes the image of a service. Init containers and sidecars share that image by
 // its name and tag, so they follow if those change.
 func SetImage(s *stackspec.Service, image string) {
-	old := withTag(s.TaskTemplate.ContainerSpec.Image)
+	old := pin.WithTag(s.TaskTemplate.ContainerSpec.Image)
 	s.TaskTemplate.ContainerSpec.Image = image
-	if tagged, _, _ := strings.Cut(image, "@"); s.Run == nil || withTag(tagged) == old {
+	if tagged, _, _ := strings.Cut(image, "@"); s.Run == nil || pin.WithTag(tagged) == old {
 		return
 	}
 	run := *s.Run
 	run.InitContainers, run.Sidecars = slices.Clone(run.InitContainers), slices.Clone(run.Sidecars)
 	for _, containers := range [][]runspec.Container{run.InitContainers, run.Sidecars} {
 		for i, c := range containers {
-			if withTag(c.Spec.Image) == old {
+			if pin.WithTag(c.Spec.Image) == old {
 				containers[i].Spec.Image = image
 			}
 		}
@@ -339,7 +331,7 @@ func use(s *stackspec.Service, done map[string]built) {
 	if !ok {
 		return
 	}
-	SetImage(s, withTag(result.ref))
+	SetImage(s, pin.WithTag(result.ref))
 	SetLabels(s, map[string]string{imagespec.InputsLabel: result.inputs, imagespec.BasesLabel: result.bases})
 	placement := swarm.Placement{}
 	if s.TaskTemplate.Placement != nil {

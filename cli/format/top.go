@@ -66,11 +66,8 @@ func hostUsage(h *usage.Host) (memory, disk string) {
 	}
 	used := func(total, free int64) string { return share(memorySize(total-free), total-free, total) }
 	disk = unknownUsage
-	least := 1.0
-	for _, d := range h.Disks {
-		if free := float64(d.Free) / float64(d.Total); free <= least {
-			least, disk = free, used(d.Total, d.Free)
-		}
+	if d, ok := usage.Fullest(h.Disks); ok {
+		disk = used(d.Total, d.Free)
 	}
 	return used(h.MemoryTotal, h.MemoryAvailable), disk
 }

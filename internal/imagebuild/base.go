@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/pkg/jsonmessage"
 	"github.com/opencontainers/go-digest"
 
 	"shoal/api/imagespec"
+	"shoal/internal/pin"
 )
 
 var (
@@ -113,7 +113,7 @@ func (j *job) pinnedBases(ctx context.Context) (pinned []string) {
 // resolve returns no digest for an earlier stage, or for an image that was not pulled.
 func (j *job) resolve(ctx context.Context, b base) (tagged string, _ digest.Digest) {
 	name, found, isResolved := strings.Cut(b.name, "@")
-	tagged = withTag(name)
+	tagged = pin.WithTag(name)
 	if isResolved {
 		return tagged, digest.Digest(found)
 	}
@@ -151,12 +151,4 @@ func expand(name string, tags []string) string {
 		}
 	}
 	return ""
-}
-
-func withTag(name string) string {
-	named, err := reference.ParseNormalizedNamed(name)
-	if err != nil {
-		return ""
-	}
-	return reference.FamiliarString(reference.TagNameOnly(named))
 }

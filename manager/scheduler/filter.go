@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/constraint"
 	"shoal/internal/gpu"
+	"shoal/internal/pin"
 	"shoal/manager/binding"
 	"shoal/raftstore/state"
 )
@@ -252,19 +253,8 @@ func platformFits(wanted []swarm.Platform, have swarm.Platform) bool {
 		return true
 	}
 	return slices.ContainsFunc(wanted, func(w swarm.Platform) bool {
-		return (w.OS == "" || w.OS == have.OS) && (w.Architecture == "" || normalArch(w.Architecture) == normalArch(have.Architecture))
+		return (w.OS == "" || w.OS == have.OS) && (w.Architecture == "" || pin.Architecture(w.Architecture) == pin.Architecture(have.Architecture))
 	})
-}
-
-// normalArch gives the machine names of uname the names that images use.
-func normalArch(arch string) string {
-	switch arch {
-	case "x86_64":
-		return "amd64"
-	case "aarch64":
-		return "arm64"
-	}
-	return arch
 }
 
 // explain says why no node is suitable: reasons with the number of nodes that

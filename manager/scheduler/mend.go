@@ -7,6 +7,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/constraint"
+	"shoal/internal/pin"
 )
 
 // What a user can ask for in a reservation: whole steps of these, and no less
@@ -72,7 +73,7 @@ func labelSteps(n *nodeInfo, text string) fault {
 
 func mendPlatform(_ *adviser, n *nodeInfo) []fault {
 	p := n.node.Description.Platform
-	return []fault{{{Kind: ChangeImage, Value: p.OS + "/" + normalArch(p.Architecture)}}}
+	return []fault{{{Kind: ChangeImage, Value: p.OS + "/" + pin.Architecture(p.Architecture)}}}
 }
 
 func mendPorts(a *adviser, n *nodeInfo) (faults []fault) {

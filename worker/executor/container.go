@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/go-connections/nat"
@@ -19,6 +18,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/internal/apierr"
 	"shoal/internal/nameserver"
+	"shoal/internal/pin"
 	"shoal/worker/engine"
 )
 
@@ -56,7 +56,7 @@ func containerSpec(t assignment.Task, clusterID string, n Node, apiVersion strin
 	config := &container.Config{
 		Labels: labels(t, c, clusterID, n.ID), StopSignal: c.StopSignal, StopTimeout: stopTimeout(c),
 		Tty: c.TTY, OpenStdin: c.OpenStdin, User: c.User, Hostname: c.Hostname, WorkingDir: c.Dir,
-		Env: append(c.Env, resourceEnv(t.GenericResources)...), Image: imageName(c.Image),
+		Env: append(c.Env, resourceEnv(t.GenericResources)...), Image: pin.WithTag(c.Image),
 		Healthcheck: c.Healthcheck, ExposedPorts: exposed(ports),
 		Entrypoint: c.Command, Cmd: c.Args, // without a command the image's entrypoint takes the arguments
 	}
@@ -112,15 +112,6 @@ func attached(s engine.Spec, a engine.Attachment) engine.Spec {
 
 // predefined networks exist on each engine by themselves.
 func predefined(name string) bool { return name == "bridge" || name == "host" || name == "none" }
-
-// imageName completes a name with the tag latest; ids stay as they are.
-func imageName(image string) string {
-	named, err := reference.ParseNormalizedNamed(image)
-	if err != nil {
-		return image
-	}
-	return reference.FamiliarString(reference.TagNameOnly(named))
-}
 
 func labels(t assignment.Task, c *swarm.ContainerSpec, clusterID, nodeID string) map[string]string {
 	l := maps.Clone(c.Labels)

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"shoal/api/assignment"
+	"shoal/internal/pin"
 	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 )
@@ -161,7 +162,7 @@ func TestImageNames(t *testing.T) {
 		"nginx": "nginx:latest", "nginx:1": "nginx:1", "docker.io/library/nginx": "nginx:latest", "a.b/c": "a.b/c:latest",
 		"nginx" + digest: "nginx" + digest, "nginx:1" + digest: "nginx:1" + digest, digest[1:]: digest[1:],
 	} {
-		if got := imageName(in); got != want {
+		if got := pin.WithTag(in); got != want {
 			t.Errorf("%s: %s, want %s", in, got, want)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"shoal/api/imagespec"
 	"shoal/api/runspec"
 	"shoal/internal/backoff"
+	"shoal/internal/pin"
 	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 )
@@ -136,7 +137,7 @@ func memberSpec(t assignment.Task, c *runspec.Container, r role) *assignment.Spe
 	}
 	s.RegistryAuth = cmp.Or(t.Spec.ContainerAuth[host], s.RegistryAuth)
 	// Only the main image is built or resolved to a digest, and both must run the same version.
-	if tagged, _, _ := strings.Cut(main.Image, "@"); own.Image == main.Image || imageName(own.Image) == imageName(tagged) {
+	if tagged, _, _ := strings.Cut(main.Image, "@"); own.Image == main.Image || pin.WithTag(own.Image) == pin.WithTag(tagged) {
 		own.Image, s.Run.ImageID = main.Image, run.ImageID
 	}
 	own.StopGracePeriod = cmp.Or(own.StopGracePeriod, main.StopGracePeriod)

@@ -24,11 +24,10 @@ func nodeDf(s *command.Shell) *command.Command {
 			"When space is low, a node automatically frees its BUILD CACHE, then RECLAIMABLE, then KEPT images of old revisions.\n" +
 			"FOREIGN are images and build cache that are not shoal's. LOGS are the saved logs, and OTHER is the rest of the disk.",
 		Flags: f, Max: -1, Completes: "node",
-		Run: s.Connected(func(ctx context.Context, api *client.Client, refs []string) (err error) {
-			for i, ref := range refs {
-				if refs[i], err = command.NodeRef(ctx, api, ref); err != nil {
-					return err
-				}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+			refs, err := nodeRefs(ctx, api, args)
+			if err != nil {
+				return err
 			}
 			return runNodeDf(ctx, s, api, template, refs)
 		}),
@@ -88,15 +87,11 @@ func newDfRow(n usage.NodeSpace) dfRow {
 
 // leastFree formats the free space of the fullest disk.
 func leastFree(disks []usage.Disk) string {
-	text := "-"
-	least := int64(101)
-	for _, d := range disks {
-		if percent := d.Free * 100 / max(d.Total, 1); percent < least {
-			least = percent
-			text = fmt.Sprintf("%s (%d%%)", shortSize(d.Free), percent)
-		}
+	d, ok := usage.Fullest(disks)
+	if !ok {
+		return "-"
 	}
-	return text
+	return fmt.Sprintf("%s (%d%%)", shortSize(d.Free), d.Free*100/d.Total)
 }
 
 func shortSize(bytes int64) string { return units.BytesSize(float64(bytes)) }

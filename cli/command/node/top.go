@@ -26,11 +26,10 @@ func nodeTop(s *command.Shell) *command.Command {
 			"HOST CPU and HOST MEMORY include all processes, and DISK is the fuller of the engine's and shoal's file systems.\n" +
 			"'shoal service top' suggests reservations.",
 		Flags: f, Max: -1, Completes: "node",
-		Run: s.Connected(func(ctx context.Context, api *client.Client, refs []string) (err error) {
-			for i, ref := range refs {
-				if refs[i], err = command.NodeRef(ctx, api, ref); err != nil {
-					return err
-				}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+			refs, err := nodeRefs(ctx, api, args)
+			if err != nil {
+				return err
 			}
 			if !since.IsZero() {
 				return runNodeTopSince(ctx, s, api, template, usage.Query{Nodes: refs, Since: since})
@@ -38,6 +37,18 @@ func nodeTop(s *command.Shell) *command.Command {
 			return runNodeTop(ctx, s, api, template, refs)
 		}),
 	}
+}
+
+// nodeRefs replaces "self" with the ID of the connected node.
+func nodeRefs(ctx context.Context, api *client.Client, args []string) (refs []string, _ error) {
+	for _, arg := range args {
+		ref, err := command.NodeRef(ctx, api, arg)
+		if err != nil {
+			return nil, err
+		}
+		refs = append(refs, ref)
+	}
+	return refs, nil
 }
 
 func runNodeTop(ctx context.Context, s *command.Shell, api *client.Client, template string, refs []string) error {

@@ -8,10 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distribution/reference"
-
 	"shoal/api/assignment"
 	"shoal/internal/durable"
+	"shoal/internal/pin"
 	"shoal/worker/engine"
 )
 
@@ -40,9 +39,7 @@ func (c *Collector) record(id string) record {
 
 // addName reports whether the name is new.
 func (r *record) addName(ref string) bool {
-	if named, err := reference.ParseNormalizedNamed(ref); err == nil {
-		ref = reference.FamiliarString(reference.TagNameOnly(named))
-	}
+	ref = pin.WithTag(ref)
 	if slices.Contains(r.Names, ref) {
 		return false
 	}

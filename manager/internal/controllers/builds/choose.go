@@ -1,7 +1,6 @@
 package builds
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"shoal/api/assignment"
 	"shoal/api/imagespec"
 	"shoal/internal/apierr"
+	"shoal/internal/pin"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -21,8 +21,10 @@ func isManager(n *state.Node) bool { return n.Spec.Role == swarm.NodeRoleManager
 // architectureOf returns that of a node as images name it.
 func architectureOf(n *state.Node) string {
 	machine := n.Description.Platform.Architecture
-	names := map[string]string{"x86_64": "amd64", "aarch64": "arm64", "armv7l": "arm", "armv6l": "arm"}
-	return cmp.Or(names[machine], machine)
+	if machine == "armv7l" || machine == "armv6l" {
+		return "arm"
+	}
+	return pin.Architecture(machine)
 }
 
 // chooseBuilder returns the node that builds for a stack: one with the label, or if none has it, a manager.
