@@ -135,6 +135,8 @@ type Revision struct {
 	Run        *runspec.Spec `json:",omitempty"`
 	// Routes are those of [Settings]. They are nil, not empty, if the revision has not recorded them.
 	Routes []ingress.Route `json:",omitzero"`
+	// StackRevision is the revision of its stack whose deploy created it; 0: none that is still stored.
+	StackRevision uint64 `json:",omitempty"`
 }
 
 // Revisions is the history of a service, newest first.

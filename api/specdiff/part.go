@@ -23,6 +23,12 @@ type Part struct {
 
 // Parts returns the objects of either spec.
 func Parts(from, to stackspec.Spec) []Part {
+	from.Services = withAutoscaledReplicas(from.Services, to.Services)
+	return exactParts(from, to)
+}
+
+// exactParts also compares the replicas of autoscaled services.
+func exactParts(from, to stackspec.Spec) []Part {
 	before, after := values(from), values(to)
 	services := func(v map[string]string) func(stackspec.Service) (string, any) {
 		return func(s stackspec.Service) (string, any) { return s.Name, withPolicyText(withoutIDs(PlainService(s), v)) }
@@ -42,7 +48,7 @@ func Parts(from, to stackspec.Spec) []Part {
 	}
 	networks := func(n network.CreateRequest) (string, any) { return n.Name, n }
 	return slices.Concat(
-		pair("service", withAutoscaledReplicas(from.Services, to.Services), to.Services, services(before), services(after)),
+		pair("service", from.Services, to.Services, services(before), services(after)),
 		pair("network", from.Networks, to.Networks, networks, networks),
 		pair("secret", from.Secrets, to.Secrets, secrets(before), secrets(after)),
 		pair("config", from.Configs, to.Configs, configs(before), configs(after)),

@@ -15,12 +15,33 @@ const (
 	maxSummaryObjects  = 20
 	maxSummarySettings = 6
 	maxNameBytes       = 100
+
+	omittedFormat = "and %d more"
 )
 
 // Summary says briefly how two specs of a stack differ, with a line for each change, such as
 // "service shop_web: image shop:2, variable DEBUG". It has no values that could be secrets.
-func Summary(from, to stackspec.Spec) (lines []string) {
-	for _, p := range Parts(from, to) {
+func Summary(from, to stackspec.Spec) []string { return summarize(Parts(from, to)) }
+
+// SummaryWithReplicas is [Summary] for a deploy that sets the replicas of autoscaled services too.
+func SummaryWithReplicas(from, to stackspec.Spec) []string { return summarize(exactParts(from, to)) }
+
+// Names returns the objects that the lines of a [Summary] name, and how many lines it has left out.
+func Names(summary []string) (names []string, omitted int) {
+	for _, line := range summary {
+		objects, _, isChange := strings.Cut(line, ": ")
+		if !isChange {
+			_, _ = fmt.Sscanf(line, omittedFormat, &omitted) // any other line counts as none
+			continue
+		}
+		_, list, _ := strings.Cut(objects, " ")
+		names = append(names, strings.Split(list, ", ")...)
+	}
+	return names, omitted
+}
+
+func summarize(parts []Part) (lines []string) {
+	for _, p := range parts {
 		switch {
 		case p.From == nil:
 			lines = append(lines, p.Name+": added")
@@ -152,5 +173,5 @@ func atMost(items []string, limit int) []string {
 	if len(items) <= limit {
 		return items
 	}
-	return append(items[:limit], fmt.Sprintf("and %d more", len(items)-limit))
+	return append(items[:limit], fmt.Sprintf(omittedFormat, len(items)-limit))
 }

@@ -18,6 +18,8 @@ type RevisionRow struct {
 	Changed, CreatedAt, CreatedSince, ID, Image, Note, Tasks string
 	// Settings is Changed with the keys of compose files.
 	Settings string `json:"-"`
+	// StackRevision is the number by which `shoal history` knows the deploy that created the revision.
+	StackRevision string `json:",omitempty"`
 }
 
 // RevisionTable is the table of `service history`.
@@ -26,7 +28,7 @@ func RevisionTable() Table {
 		Default: "{{.ID}}\t{{.CreatedSince}}\t{{.Image}}\t{{.Tasks}}\t{{.Settings}}\t{{.Note}}",
 		Headers: map[string]string{
 			"ID": "REVISION", "CreatedSince": "CREATED", "CreatedAt": "CREATED AT", "Image": "IMAGE", "Tasks": "TASKS", "Changed": "CHANGED", "Note": "NOTE",
-			"Settings": "CHANGED",
+			"Settings": "CHANGED", "StackRevision": "STACK REVISION",
 		},
 	}
 }
@@ -38,6 +40,9 @@ func RevisionRows(h api.Revisions, now time.Time) []RevisionRow {
 		row := RevisionRow{
 			ID: strconv.FormatUint(r.Number, 10), CreatedSince: Ago(r.CreatedAt, now), CreatedAt: r.CreatedAt.UTC().Format(time.RFC3339),
 			Tasks: strconv.Itoa(r.Tasks), Note: note(r),
+		}
+		if r.StackRevision != 0 {
+			row.StackRevision = strconv.FormatUint(r.StackRevision, 10)
 		}
 		if c := r.Spec.TaskTemplate.ContainerSpec; c != nil {
 			row.Image = Image(c.Image)

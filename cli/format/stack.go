@@ -98,9 +98,11 @@ func StackRevisionRows(revisions []stackspec.Revision, now time.Time) []StackRev
 			notes = append(notes, fmt.Sprintf("rollback to %d", r.RollbackTo))
 		}
 		row.Note = strings.Join(notes, ", ")
-		if i+1 < len(revisions) {
-			row.Changed = changedParts(revisions[i+1].Spec, r.Spec)
+		changes := r.Changes
+		if len(changes) == 0 && i+1 < len(revisions) { // older managers send none
+			changes = specdiff.Summary(revisions[i+1].Spec, r.Spec)
 		}
+		row.Changed = changedParts(changes)
 		row.Commit = plain.Line(r.Commit.Short(), 0)
 		row.Subject = plain.Line(r.Commit.Subject, 0)
 		row.Status = revisionStatus(r)
@@ -135,18 +137,13 @@ func describeRevision(r stackspec.Revision, row StackRevisionRow) string {
 	return cmp.Or(message, row.Subject, row.Images, row.Changed)
 }
 
-// changedParts names what differs between two specs of a stack.
-func changedParts(from, to stackspec.Spec) string {
-	const most = 3
-	var names []string
-	for _, p := range specdiff.Parts(from, to) {
-		if p.From == nil || p.To == nil || len(specdiff.Lines(p.From, p.To)) > 0 {
-			_, name, _ := strings.Cut(p.Name, " ")
-			names = append(names, name)
-		}
+// changedParts names the first objects in the changes of a revision.
+func changedParts(changes []string) string {
+	const maxNames = 3
+	names, omitted := specdiff.Names(changes)
+	shown := names[:min(len(names), maxNames)]
+	if more := omitted + len(names) - len(shown); more > 0 {
+		shown = append(shown, fmt.Sprintf("%d more", more))
 	}
-	if n := len(names) - most; n > 0 {
-		names = append(names[:most], fmt.Sprintf("%d more", n))
-	}
-	return strings.Join(names, ", ")
+	return strings.Join(shown, ", ")
 }

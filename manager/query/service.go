@@ -13,6 +13,7 @@ import (
 	"shoal/api/ingress"
 	"shoal/api/jobspec"
 	"shoal/api/rollout"
+	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -160,11 +161,26 @@ func RevisionsOf(v *state.View, s *state.Service) *api.Revisions {
 		out.Revisions = append(out.Revisions, api.Revision{
 			Number: r.Number, CreatedAt: r.CreatedAt, Current: r.Number == s.Revision,
 			Previous: s.PreviousSpec != nil && r.Number == s.PreviousRevision, RollbackTo: r.RollbackTo, Tasks: tasks[r.Number], Spec: r.Spec, Run: r.Run,
-			Routes: recordedRoutes(s, r),
+			Routes: recordedRoutes(s, r), StackRevision: stackRevisionOf(v, r),
 		})
 	}
 	slices.Reverse(out.Revisions)
 	return out
+}
+
+// stackRevisionOf returns the stack's revision that was committed with that of a service, or 0. A deploy
+// that also saves earlier changes by hand commits two, of which the last is its own.
+func stackRevisionOf(v *state.View, r *state.Revision) (number uint64) {
+	stack := r.Spec.Labels[stackspec.Label]
+	if stack == "" {
+		return 0
+	}
+	for deploy := range v.StackRevisions(stack) {
+		if deploy.CreatedAt.Equal(r.CreatedAt) {
+			number = deploy.Number
+		}
+	}
+	return number
 }
 
 // recordedRoutes returns the routes of a revision, which are nil only if they are unknown.

@@ -52,7 +52,7 @@ func (l *LogsFlags) Flags() *command.Flags {
 func (l *LogsFlags) flagsWithContainer() *command.Flags {
 	f := l.Flags()
 	f.Text(&l.container, "container,c", "Show only this init container or sidecar, or 'main'")
-	f.Add(&command.Integer{P: &l.revision, Min: 1, Max: math.MaxInt64}, "int", "revision", "Show only the tasks of this revision of the service, also removed ones")
+	f.Add(&command.Integer{P: &l.revision, Min: 1, Max: math.MaxInt64}, "int", "revision", `Show only the tasks of this revision of the service, also removed ones (see "shoal service history")`)
 	return f
 }
 

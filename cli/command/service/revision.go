@@ -45,7 +45,11 @@ func serviceHistory(s *command.Shell) *command.Command {
 				entries[i] = historyEntry{Revision: r, MissingImages: missing[r.Number]}
 			}
 			s.ReportSpecs(entries)
-			return format.Write(s.Out, format.RevisionTable(), l.Format, l.Quiet, rows)
+			table := format.RevisionTable()
+			if slices.ContainsFunc(h.Revisions, func(r api.Revision) bool { return r.StackRevision != 0 }) {
+				table.Default += "\t{{.StackRevision}}"
+			}
+			return format.Write(s.Out, table, l.Format, l.Quiet, rows)
 		}),
 	}
 }

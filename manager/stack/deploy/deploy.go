@@ -118,8 +118,12 @@ func (p *StackPlan) describe(r *state.StackRevision) {
 	}
 	r.Commit = p.commit
 	r.ReleaseRollback = p.back == nil && p.ranBefore
+	summarize := specdiff.Summary
+	if p.reset {
+		summarize = specdiff.SummaryWithReplicas
+	}
 	if r.Number > 1 {
-		r.Changes = specdiff.Summary(current(p.base, p.stack).Spec, r.Spec)
+		r.Changes = summarize(current(p.base, p.stack).Spec, r.Spec)
 	}
 }
 
