@@ -196,6 +196,8 @@ type Progress struct {
 	Rollout *rollout.Status `json:",omitempty"`
 	// Stopped means that its stack is stopped.
 	Stopped bool `json:",omitempty"`
+	// Sleeping means that its autoscaler has scaled it to zero, and will wake it.
+	Sleeping bool `json:",omitempty"`
 	// Verdict is about its last update.
 	Verdict *api.Verdict `json:",omitempty"`
 	// DownBefore means that the stack's last deploy does not wait for it, because it was down already and has not changed.

@@ -1,20 +1,25 @@
 package format
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/converge"
+	"shoal/api/jobspec"
 	"shoal/api/runspec"
 )
 
-// ExtendedServiceRows is ServiceRows with the ports that are published on one address.
+// ExtendedServiceRows is ServiceRows with the ports that are published on one address, and with the schedules of jobs.
 func ExtendedServiceRows(services []api.Service, trunc bool) []ServiceRow {
 	plain, bound := make([]swarm.Service, len(services)), map[string][]runspec.Port{}
+	isIdle := map[string]bool{}
 	for i, s := range services {
 		plain[i], bound[s.Spec.Name] = s.Service, s.Spec.Run.BoundPorts()
+		isIdle[s.Spec.Name] = awaitsSchedule(s)
 	}
 	rows := ServiceRows(plain, trunc)
 	for i, r := range rows {
@@ -23,8 +28,21 @@ func ExtendedServiceRows(services []api.Service, trunc bool) []ServiceRow {
 			all = append(all, p.String())
 		}
 		rows[i].Ports = strings.TrimPrefix(strings.Join(all, ", "), ", ")
+		if isIdle[r.Name] {
+			rows[i].Tasks = "0/0 (scheduled)"
+		}
 	}
 	return rows
+}
+
+// awaitsSchedule reports whether a service is a scheduled job between its runs.
+func awaitsSchedule(s api.Service) bool {
+	isIdle := s.ServiceStatus != nil && s.ServiceStatus.DesiredTasks == 0 && s.ServiceStatus.RunningTasks == 0
+	if !isIdle || !converge.IsJob(&s.Spec.ServiceSpec) {
+		return false
+	}
+	labeled, _ := jobspec.OfLabels(s.Spec.Labels) // an invalid label schedules nothing
+	return cmp.Or(s.Spec.Job, labeled).Scheduled()
 }
 
 // hostPort shows a port of a running task once for each address that it is bound to.

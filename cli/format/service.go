@@ -12,13 +12,15 @@ import (
 // ServiceRow is a line of `service ls`.
 type ServiceRow struct {
 	ID, Image, Mode, Name, Ports, Replicas string
+	// Tasks is Replicas for the default table, in which a scheduled job does not look incomplete between its runs.
+	Tasks string `json:"-"`
 }
 
 // Services is the table of `service ls`.
 func Services() Table {
 	return Table{
-		Default: "{{.ID}}\t{{.Name}}\t{{.Mode}}\t{{.Replicas}}\t{{.Image}}\t{{.Ports}}",
-		Headers: map[string]string{"ID": "ID", "Name": "NAME", "Mode": "MODE", "Replicas": "REPLICAS", "Image": "IMAGE", "Ports": "PORTS"},
+		Default: "{{.ID}}\t{{.Name}}\t{{.Mode}}\t{{.Tasks}}\t{{.Image}}\t{{.Ports}}",
+		Headers: map[string]string{"ID": "ID", "Name": "NAME", "Mode": "MODE", "Replicas": "REPLICAS", "Tasks": "REPLICAS", "Image": "IMAGE", "Ports": "PORTS"},
 	}
 }
 
@@ -29,6 +31,7 @@ func ServiceRows(services []swarm.Service, trunc bool) []ServiceRow {
 	rows := make([]ServiceRow, 0, len(sorted))
 	for _, s := range sorted {
 		r := ServiceRow{ID: s.ID, Name: s.Spec.Name, Mode: mode(s.Spec.Mode), Replicas: replicas(s), Ports: ports(s.Endpoint.Ports)}
+		r.Tasks = r.Replicas
 		if c := s.Spec.TaskTemplate.ContainerSpec; c != nil {
 			r.Image = c.Image
 		}

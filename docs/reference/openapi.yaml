@@ -957,6 +957,9 @@ components:
           $ref: '#/components/schemas/runspec.Spec'
         Spec:
           $ref: '#/components/schemas/swarm.ServiceSpec'
+        StackRevision:
+          format: int64
+          type: integer
         Tasks:
           format: int64
           type: integer
@@ -3438,6 +3441,8 @@ components:
         Running:
           format: int64
           type: integer
+        Sleeping:
+          type: boolean
         Stack:
           type: string
         Stopped:
@@ -4444,6 +4449,8 @@ components:
         Running:
           format: int64
           type: integer
+        Sleeping:
+          type: boolean
         Stopped:
           type: boolean
         Verdict:

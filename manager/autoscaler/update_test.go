@@ -316,3 +316,54 @@ func (c *cluster) pauseNodes() {
 		c.store.Put(&paused)
 	}
 }
+
+func TestOnlyTheAutoscalerPutsAServiceToSleep(t *testing.T) {
+	run(t, func(c *cluster) {
+		expect := func(when string, want bool) {
+			if p, _ := query.Judge(c.store.View(), c.web(), time.Now()); p.Sleeping != want {
+				t.Errorf("%s: %+v", when, p)
+			}
+		}
+		c.create("min=0,idle=1m", 1)
+		expect("running", false)
+		c.after(2*minute, 0)
+		expect("idle", true)
+		c.connect()
+		c.after(0, 1)
+		c.scale(0)
+		expect("scaled to 0 by hand", false)
+	})
+}
+
+func TestHistoriesAttributeChangesToTheirDeploy(t *testing.T) {
+	run(t, func(c *cluster) {
+		root := *c.store.View().Cluster()
+		root.FeatureLevel = state.LevelTimeline
+		c.store.Put(&root)
+		deploy := func(image string, reset bool) string {
+			s := spec("", 2)
+			s.Autoscale = c.policy(steady)
+			s.TaskTemplate.ContainerSpec.Image = image
+			c.post("/shoal/v1/stacks/shop", stackspec.Deploy{Spec: stackspec.Spec{Services: []api.ServiceSpec{s}}, ResetReplicas: reset})
+			v := c.store.View()
+			number := v.Stack("shop").Revision
+			if newest := query.RevisionsOf(v, c.web()).Revisions[0]; newest.StackRevision != number {
+				t.Errorf("revision %d of the service belongs to %d of the stack, want %d", newest.Number, newest.StackRevision, number)
+			}
+			return strings.Join(query.RevisionChanges(v, "shop", number), "; ")
+		}
+		deploy("web:1", false)
+		c.load(2.5)
+		c.after(minute, 5)
+		if got := deploy("web:2", false); got != "service web: image web:2" {
+			t.Errorf("got %q", got)
+		}
+		c.after(minute, 5)
+		c.update(func(s *swarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "web:hotfix" })
+		if byHand := query.RevisionsOf(c.store.View(), c.web()).Revisions[0]; byHand.StackRevision != 0 {
+			t.Errorf("an update by hand belongs to revision %d of the stack", byHand.StackRevision)
+		}
+		c.after(minute, 5)
+		c.contains(deploy("web:3", true), "deploy.replicas from 5 to 2")
+	})
+}

@@ -15,7 +15,7 @@ import (
 func Stack(stack stackspec.Stack, whyService func(id string) (api.Why, error)) (why api.Why, err error) {
 	var evidence []string
 	for _, s := range stack.Services {
-		evidence = append(evidence, fmt.Sprintf("service %s: %d of %d running", s.Name, s.Running, s.Desired))
+		evidence = append(evidence, "service "+s.Name+": "+taskSummary(s))
 	}
 	worst := slices.IndexFunc(stack.Services, func(s stackspec.Progress) bool { return s.Failed })
 	if worst < 0 {
@@ -38,6 +38,18 @@ func Stack(stack stackspec.Stack, whyService func(id string) (api.Why, error)) (
 		Cause: why.Cause, Evidence: append(why.Evidence, query.Bounded(evidence)...),
 		Fix: why.Fix, Fixes: why.Fixes, RetryAt: why.RetryAt, Container: why.Container,
 	}, err
+}
+
+// taskSummary counts the running tasks, unless it is right that none runs.
+func taskSummary(s stackspec.Progress) string {
+	hasNoWork := s.Converged && s.Running == 0 && s.Desired > 0 // a job between its runs, or after its only one
+	switch {
+	case s.Sleeping:
+		return "sleeping"
+	case hasNoWork:
+		return "idle"
+	}
+	return fmt.Sprintf("%d of %d running", s.Running, s.Desired)
 }
 
 func explainStopped(v *state.View, s *state.Service) finding {

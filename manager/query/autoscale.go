@@ -140,3 +140,12 @@ func AutoscalerState(v *state.View, s *state.Service, now time.Time) (autoscale.
 func ScaledToZeroByHand(s *state.Service, p *autoscale.Policy) bool {
 	return p.Applies() && s.Replicas() == 0 && (s.Scaling.Stopped || p.Min > 0)
 }
+
+// isSleeping reports whether a service is scaled to zero until it is needed. That includes one with a paused autoscaler.
+func isSleeping(v *state.View, s *state.Service) bool {
+	if s.Replicas() > 0 || !v.Autoscales() {
+		return false
+	}
+	policy := s.AutoscalePolicy()
+	return policy.Applies() && !ScaledToZeroByHand(s, policy)
+}

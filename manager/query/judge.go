@@ -11,6 +11,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/converge"
+	"shoal/api/notify"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/manager/controller"
@@ -31,6 +32,7 @@ func Judge(v *state.View, s *state.Service, now time.Time) (p stackspec.Progress
 	r := j.evaluate()
 	p = stackspec.Progress{ID: s.ID, Name: s.Spec.Name, Running: r.Running, Desired: r.Desired, Message: cmp.Or(j.updateFailure(), r.Failure)}
 	p.Verdict = v.VerdictOf(s)
+	p.Sleeping = isSleeping(v, s)
 	if s.Rollout.TwoSets() {
 		p.Rollout = s.Rollout
 	}
@@ -46,6 +48,7 @@ func Judge(v *state.View, s *state.Service, now time.Time) (p stackspec.Progress
 		p.Message = j.progress(r)
 	case r.Converged && (converge.IsJob(&s.Spec) || !j.updating()):
 		p.Converged = true
+		p.Message = j.brokenPath()
 		if r.Recurring && !converge.Periodic(&s.Spec) {
 			p.Message = exitsWithZero
 		}
@@ -75,6 +78,22 @@ type judge struct {
 	service *state.Service
 	now     time.Time
 	same    map[uint64]bool // revisions whose tasks serve for the service's
+}
+
+// brokenPath describes the broken network of a node that runs a task. It does not fail an update,
+// because the previous version would be no easier to reach.
+func (j *judge) brokenPath() string {
+	for p := range j.view.Problems() {
+		if p.Problem.Kind != notify.PathBroken {
+			continue
+		}
+		for t := range j.view.TasksOfService(j.service.ID) {
+			if t.NodeID == p.Problem.Object.ID && t.Status.Available() {
+				return p.Problem.Summary + `; see "shoal problems"`
+			}
+		}
+	}
+	return ""
 }
 
 // changedAt returns when the service was last changed. The write that completes an update does not

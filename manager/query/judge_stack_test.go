@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/api"
+	"shoal/api/notify"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -22,6 +23,9 @@ func TestJudgeWithinAStack(t *testing.T) {
 	db := func(s taskstate.State, restarts uint64) *state.Task {
 		return statetest.Task("db1", "db", 1, "n1", statetest.Observed(s), func(t *state.Task) { t.Restarts.Count = restarts })
 	}
+	running := statetest.Task("new", "web", 1, "n1", statetest.Observed(taskstate.Running))
+	broken := &state.Problem{Problem: api.Problem{ID: "path/n1", Kind: notify.PathBroken, Summary: "traffic is lost"}}
+	broken.Problem.Object.ID = "n1"
 	crashed := exited(taskstate.Failed, "exit 1")
 	rejected := statetest.Task("new", "web", 1, "n1", func(t *state.Task) { t.Status.State, t.Status.Err = taskstate.Rejected, "no such image" })
 	for name, c := range map[string]struct {
@@ -35,6 +39,7 @@ func TestJudgeWithinAStack(t *testing.T) {
 		"a peer has just started": {[]state.Object{crashed, next("n1", 6), db(taskstate.Running, 0)}, waits, "exit 1"},
 		"a peer fails too":        {[]state.Object{crashed, next("n1", 6), db(taskstate.Starting, 3)}, failed, "exit 1"},
 		"one-shot":                {[]state.Object{exited(taskstate.Complete, ""), next("n1", 0)}, converged, `set restart: "no"`},
+		"broken network":          {[]state.Object{running, broken}, converged, "traffic is lost"},
 		"never started":           {[]state.Object{rejected}, waits, "0 of 1 tasks running; no such image"},
 	} {
 		web, webRevision := statetest.Service("web", 1, statetest.InStack("app"))

@@ -111,6 +111,8 @@ func progressBadge(p stackspec.Progress) badge {
 	switch {
 	case p.Failed:
 		return badge{"failed", bad}
+	case p.Sleeping:
+		return badge{"sleeping", neutral}
 	case p.Stopped, p.Converged && p.Desired == 0:
 		return badge{"stopped", neutral}
 	case p.Converged && p.Running == 0:
