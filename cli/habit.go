@@ -22,6 +22,7 @@ const (
 	revision = `(\d+)`
 )
 
+//nolint:gochecknoglobals // immutable
 var habits = []habit{
 	{"app rollback --to[ =]" + revision + " " + operand, "app rollback $2 $1"},
 	{"app rollback " + operand + " --to[ =]" + revision, "app rollback $1 $2"},

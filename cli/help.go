@@ -40,6 +40,7 @@ type flagTopic struct {
 	patterns string
 }
 
+//nolint:gochecknoglobals // immutable
 var (
 	serviceTopics = []flagTopic{
 		{"Container", `annotation args container-label domainname env env-file entrypoint hostname init interactive

@@ -12,6 +12,8 @@ import (
 const maxSuggestions = 4
 
 // synonyms lists, for a word, the commands that do what it says if its group has them. The first one is suggested.
+//
+//nolint:gochecknoglobals // immutable
 var synonyms = map[string][]string{
 	"add":      {"create"},
 	"apply":    {"deploy"},
@@ -40,6 +42,8 @@ var synonyms = map[string][]string{
 
 // atTopLevel lists, for a group, the top-level commands that act on its objects. A namesake in
 // another group would do something else, as `shoal update` would for `shoal secret update`.
+//
+//nolint:gochecknoglobals // immutable
 var atTopLevel = map[string]string{
 	"app":     "logs ps",
 	"cluster": "backup ca doctor init join join-token leave recover restore status unlock unlock-key update",

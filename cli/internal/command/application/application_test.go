@@ -63,7 +63,8 @@ func TestApplications(t *testing.T) {
 			{Service: "shop_web", URL: "https://shop.test"}, {Service: "shop_web", URL: "https://shop.test"}, {Service: "shop_web", URL: "https://b.test"},
 		},
 		problems: []api.Problem{
-			{Stack: "blog", State: "down"}, {Stack: "blog", State: "slow"},
+			{Stack: "blog", State: "down"},
+			{Stack: "blog", State: "slow"},
 			{Object: api.ProblemObject{ID: "id-lone"}, State: "crashing"},
 			{Object: api.ProblemObject{ID: "node"}, State: "down"},
 		},
