@@ -21,12 +21,16 @@ const (
 	AmbiguousAddress Reason = "address to advertise"
 	NoAddress        Reason = "could not find the system's IP address"
 	BadCertificate   Reason = "tls: bad certificate"
+	RefusedLogin     Reason = "the registry refused the login"
 	unknownField     Reason = `json: unknown field "`
 )
 
 // ReasonOf returns the reason of a daemon's error, or "". err may be nil.
 func ReasonOf(err error) Reason {
-	for _, r := range []Reason{StaleVersion, NotInCluster, AlreadyInCluster, Locked, JoinPending, NoLeader, AmbiguousAddress, NoAddress, BadCertificate} {
+	reasons := []Reason{
+		StaleVersion, NotInCluster, AlreadyInCluster, Locked, JoinPending, NoLeader, AmbiguousAddress, NoAddress, BadCertificate, RefusedLogin,
+	}
+	for _, r := range reasons {
 		if err != nil && strings.Contains(err.Error(), string(r)) {
 			return r
 		}

@@ -2,15 +2,12 @@ package pin
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/containerd/errdefs"
 
+	"shoal/internal/apierr"
 	"shoal/internal/enginerr"
 )
-
-// refusedLogin is part of the API: the status of a response does not say whether shoal or the registry has refused.
-const refusedLogin = "the registry refused the login"
 
 // IsDenied reports whether the lookup of an image failed for lack of access.
 func IsDenied(err error) bool {
@@ -21,12 +18,10 @@ func IsDenied(err error) bool {
 }
 
 // MarkRefusedLogin marks the error of a lookup with credentials, if it is a denial.
+// The status of a response does not say whether shoal or the registry has refused.
 func MarkRefusedLogin(err error) error {
 	if !IsDenied(err) {
 		return err
 	}
-	return fmt.Errorf("%s: %w", refusedLogin, err)
+	return fmt.Errorf("%s: %w", apierr.RefusedLogin, err)
 }
-
-// IsRefusedLogin recognizes the mark of [MarkRefusedLogin], also in a response.
-func IsRefusedLogin(err error) bool { return err != nil && strings.Contains(err.Error(), refusedLogin) }

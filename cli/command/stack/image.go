@@ -14,6 +14,7 @@ import (
 	"shoal/api/imagespec"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
+	"shoal/internal/apierr"
 	"shoal/internal/pin"
 )
 
@@ -116,7 +117,7 @@ func resolveImage(ctx context.Context, api *client.Client, when string, s *stack
 	if errLookup == nil || kept == asked {
 		return "", nil
 	}
-	if pin.IsRefusedLogin(errLookup) {
+	if apierr.ReasonOf(errLookup) == apierr.RefusedLogin {
 		return "", fmt.Errorf("service %s: the registry refuses the login for image %s; renew it with 'shoal registry login %s', "+
 			"or with 'docker login' if you use --with-registry-auth; to keep the running images, pass --resolve-image changed",
 			s.Name, asked, imagespec.RegistryOf(asked))

@@ -25,6 +25,8 @@ func from110() []note {
 			"changes too."},
 		{inScripts, always, "A new certificate without `--role` works only on managers with a leader, unless it is `--irrevocable`. Earlier " +
 			"ones are not listed, and keep full control until they expire or you run `shoal ca rotate`."},
+		{inScripts, always, "A deploy exits with 1 if a registry refuses its login. 1.1.0 kept the running image and exited with 0, as " +
+			"`--resolve-image changed` still does."},
 		{inScripts, always, "A program that removes a setting of 1.1.0 through the HTTP API needs [a " +
 			"header](reference/api.md#versions-and-unknown-fields)."},
 		{duringUpgrade, always, "To [keep the logs of removed tasks](logs.md#retention), set `log-retention: 7d` in each node's " +
