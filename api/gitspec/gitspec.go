@@ -116,6 +116,8 @@ type Deploy struct {
 	MissingImages []string `json:",omitempty" level:"5"`
 	// Orphans are the stack's services that the files do not define.
 	Orphans []string `json:",omitempty" level:"5"`
+	// BaseUpdate means that an automatic update of a base image has started it.
+	BaseUpdate bool `json:",omitempty" level:"5"`
 }
 
 // Failure is why nothing was deployed.

@@ -29,8 +29,3 @@ const (
 	// WorkDir is in memory. Relative bind mounts that are not shipped refer to it on the hosts too.
 	WorkDir = "/var/lib/shoal-git"
 )
-
-// BaseUpdateMessage is the message of the revision that an automatic update of a base image creates.
-func BaseUpdateMessage(shortCommit, base string) string {
-	return shortCommit + " with the new base image " + base
-}

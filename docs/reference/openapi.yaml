@@ -2030,6 +2030,8 @@ components:
       type: object
     gitspec.Deploy:
       properties:
+        BaseUpdate:
+          type: boolean
         Commit:
           $ref: '#/components/schemas/gitspec.Commit'
         Digest:

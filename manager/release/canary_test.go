@@ -202,32 +202,36 @@ func TestCanaryWithoutTrafficPauses(t *testing.T) {
 }
 
 // attribute makes the current revision of the stack look like one that an automatic update has created.
-func (c *cluster) attribute(author, message string) {
+func (c *cluster) attribute(author string, isBaseUpdate bool) {
 	v := c.store.View()
 	r := *v.StackRevision("shop", v.Stack("shop").Revision)
 	r.Author = author
-	r.Message = message
-	r.Commit = stackspec.Commit{Hash: strings.Repeat("a", 40)}
 	c.store.Put(&r)
+	if author == "git" {
+		deploy := gitspec.Deploy{Revision: r.Number, BaseUpdate: isBaseUpdate}
+		c.store.Put(&state.GitSource{Spec: gitspec.Spec{Stack: "shop"}, Status: gitspec.Status{Deploy: deploy}})
+	}
 }
 
 func TestAutomaticCanaryDoesNotPause(t *testing.T) {
 	for name, tt := range map[string]struct {
-		author, message, canary string
-		phase                   stackspec.Phase
-		runs                    string
+		author       string
+		isBaseUpdate bool
+		canary       string
+		phase        stackspec.Phase
+		runs         string
 	}{
-		"new image":      {stackspec.Automatic, "", "5%,50%", stackspec.Deployed, "v2=4"},
-		"new base image": {"git", gitspec.BaseUpdateMessage("aaaaaaa", "alpine:3"), "5%", stackspec.Deployed, "v2=4"},
-		"min_requests":   {stackspec.Automatic, "", "5%,min_requests=10", stackspec.RolledBack, "v1=4"},
-		"manual step":    {stackspec.Automatic, "", "5%,manual", stackspec.Deploying, "(v2)=1 v1=4"},
-		"commit":         {"git", "aaaaaaa Add vouchers", "5%", stackspec.Deploying, "(v2)=1 v1=4"},
+		"new image":      {stackspec.Automatic, false, "5%,50%", stackspec.Deployed, "v2=4"},
+		"new base image": {"git", true, "5%", stackspec.Deployed, "v2=4"},
+		"min_requests":   {stackspec.Automatic, false, "5%,min_requests=10", stackspec.RolledBack, "v1=4"},
+		"manual step":    {stackspec.Automatic, false, "5%,manual", stackspec.Deploying, "(v2)=1 v1=4"},
+		"commit":         {"git", false, "5%", stackspec.Deploying, "(v2)=1 v1=4"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runWithMesh(t, func(c *cluster) {
 				c.changeStack("", c.gradual(tt.canary, "v1"))
 				c.post(shopStack, c.gradual(tt.canary, "v2"))
-				c.attribute(tt.author, tt.message)
+				c.attribute(tt.author, tt.isBaseUpdate)
 				c.wait(4 * time.Minute)
 				c.runs("(v2)=1 v1=4")
 				c.wait(8 * time.Minute)

@@ -92,7 +92,7 @@ func (p *poll) arguments(commit gitspec.Commit) []string {
 	switch {
 	case p.updatesBase():
 		args = append(args, "--resolve-image=changed")
-		message = gitspec.BaseUpdateMessage(commit.Short(), p.source.PullOnly)
+		message = commit.Short() + " with the new base image " + p.source.PullOnly
 	case p.pulls():
 		args = append(args, "--pull")
 	}

@@ -114,6 +114,8 @@ func PlanAcceptance(v *state.View, stack, credentialID string, revision uint64, 
 		if v.HasLevel(state.LevelGitUpdates) {
 			status.Deploy.MissingImages = missingImages(v, services)
 			status.Deploy.Orphans = orphans(v, stack, services)
+			handlesPull := status.SyncsDone < status.PullRequested && status.PullRequested <= s.PendingSync
+			status.Deploy.BaseUpdate = handlesPull && status.PullOnly != ""
 		}
 		status.Head = status.Pending.Commit
 		status.Pending = gitspec.Deploy{}

@@ -69,6 +69,31 @@ func TestAnAnnouncedCommitIsAcceptedOnce(t *testing.T) {
 	}
 }
 
+func TestOnlyTheDeployOfABaseUpdateIsMarked(t *testing.T) {
+	for name, c := range map[string]struct {
+		status gitspec.Status
+		sync   uint64
+		want   bool
+	}{
+		"base update":      {gitspec.Status{SyncsRequested: 2, SyncsDone: 1, PullRequested: 2, PullOnly: "alpine:3"}, 2, true},
+		"pull by a user":   {gitspec.Status{SyncsRequested: 2, SyncsDone: 1, PullRequested: 2}, 2, false},
+		"commit before it": {gitspec.Status{SyncsRequested: 2, SyncsDone: 1, PullRequested: 2, PullOnly: "alpine:3"}, 1, false},
+		"commit after it":  {gitspec.Status{SyncsRequested: 2, SyncsDone: 2, PullRequested: 2, PullOnly: "alpine:3"}, 2, false},
+	} {
+		s := newSite(t)
+		source := *s.source()
+		source.Status = c.status
+		s.Put(&source)
+		report := announcement()
+		report.Sync = c.sync
+		s.apply(PlanReport(s.View(), "shop", s.token, report, time.Now()))
+		s.apply(PlanAcceptance(s.View(), "shop", s.token, 2, nil))
+		if got := s.source().Status.Deploy.BaseUpdate; got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
 func TestWhatFollowsAnAnnouncementPreventsItsDeploy(t *testing.T) {
 	for name, interfere := range map[string]func(*site){
 		"pause":         func(s *site) { s.apply(PlanPause(s.View(), "shop")) },

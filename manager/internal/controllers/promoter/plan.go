@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
-	"shoal/api/gitspec"
 	"shoal/api/rollout"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
@@ -143,9 +141,9 @@ func isImageUpdate(v *state.View, s *state.Service) bool {
 	if stack == nil || !stack.Since.Equal(s.Rollout.StartedAt) {
 		return false
 	}
-	deploy := query.Deref(v.StackRevision(stack.Name, stack.Revision))
-	isRebuild := strings.HasPrefix(deploy.Message, gitspec.BaseUpdateMessage(deploy.Commit.Short(), ""))
-	return deploy.Author == stackspec.Automatic || isRebuild
+	fromGit := query.Deref(v.GitSource(stack.Name)).Status.Deploy
+	isRebuild := fromGit.BaseUpdate && fromGit.Revision == stack.Revision
+	return isRebuild || query.Deref(v.StackRevision(stack.Name, stack.Revision)).Author == stackspec.Automatic
 }
 
 // ready reports whether the new tasks of the current step have been ready for the monitor period.

@@ -69,7 +69,7 @@ func TestEveryTaggedTypeIsCovered(t *testing.T) {
 		covered[f.Path[strings.LastIndexByte(f.Path, '.')+1:]] = true
 	}
 	const exempt = "Severity Stack SetSize DataID ScheduleID Check Incomplete Earlier Init Name Login Also Author Commit SameAs AtQuota MissingImages Orphans Generation " +
-		"Digest PullRequested PullOnly " + // in the status of a Git source
+		"Digest PullRequested PullOnly BaseUpdate " + // in the status of a Git source
 		"NoWait Settings Match" // of one operation; compared by their effect on the stack; only changed by a patch
 	names, _ := filepath.Glob("../../../../api/*/*.go")
 	top, _ := filepath.Glob("../../../../api/*.go")
