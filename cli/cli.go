@@ -18,6 +18,7 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/command/cluster"
 	"shoal/cli/internal/gitsync"
+	"shoal/cli/internal/project"
 	"shoal/cli/internal/stdiomux"
 )
 
@@ -92,6 +93,7 @@ func newShell(c Config) *command.Shell {
 	if s.Getenv == nil {
 		s.Getenv = os.Getenv
 	}
+	s.DirectoryContext = func() string { return project.Here().Context }
 	s.Root = tree(s, c.Daemon)
 	return s
 }

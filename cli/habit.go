@@ -30,6 +30,7 @@ var habits = []habit{
 	{"backup (?:ls|list) " + operand, "volume backups $1"},
 	{"volume backup (?:ls|list) " + operand, "volume backups $1"},
 	{"cluster add (.+)", "node add $1"},
+	{"git status(?: .*)?", "git ls"},
 	{"job (?:rm|remove|delete) " + operand, "service rm $1"},
 	{"route (?:add|create) " + operand + ":" + revision + " " + operand, "service update --route-add $1:$2 $3"},
 	{"route (?:add|create)(?: .*)?", "service update --route-add HOST:PORT SERVICE"},

@@ -98,6 +98,14 @@ func TestSuggestionsDoWhatWasMeant(t *testing.T) {
 		"token add ci":                      "shoal token create",
 		"volume backup ls data":             "shoal volume backups data",
 
+		"apps list":              "shoal ls",
+		"certs":                  "shoal route ls",
+		"delete -f compose.yaml": "shoal stack rm' or 'shoal service rm",
+		"git status":             "shoal git ls",
+
+		"config:get A":    "",
+		"prune":           "",
+		"pull":            "",
 		"job update":      "",
 		"network restore": "",
 		"node stop h1":    "",
@@ -110,6 +118,19 @@ func TestSuggestionsDoWhatWasMeant(t *testing.T) {
 		got, _, _ := strings.Cut(rest, "'?")
 		if code == 0 || got != want {
 			t.Errorf("%s: exit %d, %q; want %q", line, code, stderr, want)
+		}
+	}
+	for word := range strings.FieldsSeq(`apps build cert certs chart compose config:set cordon delete destroy diff domains down drain get helm install
+		plan ps:scale redeploy releases remove restart rm rollout scale ssh start stop svc uncordon uninstall upgrade`) {
+		_, stderr, _ := f.run(t, word)
+		suggested := regexp.MustCompile(`'shoal ([a-z ]+)'[ ?]`).FindAllStringSubmatch(stderr, -1)
+		if len(suggested) == 0 {
+			t.Errorf("%s: %q", word, stderr)
+		}
+		for _, m := range suggested {
+			if err := checkCommandLine(testTree(), m[1]); err != nil {
+				t.Errorf("%s: %v", word, err)
+			}
 		}
 	}
 	if writes := f.writes(); len(writes) > 0 {

@@ -11,6 +11,7 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"shoal/api/stackspec"
+	"shoal/internal/apierr"
 )
 
 // addStack adds a deployed stack with these services.
@@ -83,6 +84,51 @@ func TestShortServiceNames(t *testing.T) {
 				t.Errorf("exit %d, stdout %q, stderr %q", code, stdout, stderr)
 			}
 		})
+	}
+}
+
+func TestOtherCommandsSuggestTheFullName(t *testing.T) {
+	f := newFakeServer(t)
+	f.addStack("shop", "web")
+	for line, want := range map[string]string{"service scale web=2": "shop_web=2", "service restart web": "shop_web", "service rm web": "shop_web"} {
+		if _, stderr, code := f.run(t, strings.Fields(line)...); code == 0 || !strings.Contains(stderr, "Did you mean '"+want+"'?") {
+			t.Errorf("%s: exit %d, %q", line, code, stderr)
+		}
+	}
+}
+
+func TestPsOfAServiceWithALimitedToken(t *testing.T) {
+	f := newFakeServer(t)
+	f.addStack("shop", "web")
+	f.streams = func(w http.ResponseWriter, _ *http.Request, path string) bool {
+		isOutOfScope := strings.HasPrefix(path, "/shoal/v1/stacks/") && path != "/shoal/v1/stacks/shop"
+		if isOutOfScope {
+			refuse(w, http.StatusForbidden, "out of scope")
+		}
+		return isOutOfScope
+	}
+	if _, stderr, code := f.run(t, "ps", "shop_web"); code != 0 {
+		t.Errorf("its own service: exit %d, %q", code, stderr)
+	}
+	if _, stderr, code := f.run(t, "ps", "blog"); code == 0 || !strings.Contains(stderr, "out of scope") {
+		t.Errorf("another stack: exit %d, %q", code, stderr)
+	}
+}
+
+func TestExecReportsAMissingLeader(t *testing.T) {
+	f := newFakeServer(t)
+	f.streams = func(w http.ResponseWriter, _ *http.Request, path string) bool {
+		needsLeader := strings.HasPrefix(path, "/services/")
+		if needsLeader {
+			refuse(w, http.StatusServiceUnavailable, string(apierr.NoLeader))
+		}
+		return needsLeader
+	}
+	enterProject(t, "shop", "services: {web: {image: a}}")
+	for _, name := range []string{"web", "shop_web"} {
+		if _, stderr, code := f.run(t, "exec", name, "true"); code == 0 || !strings.Contains(stderr, string(apierr.NoLeader)) {
+			t.Errorf("%s: exit %d, %q", name, code, stderr)
+		}
 	}
 }
 

@@ -28,6 +28,7 @@ import (
 	"shoal/cli/internal/command/provider"
 	"shoal/cli/internal/command/quota"
 	"shoal/cli/internal/command/registry"
+	"shoal/cli/internal/project"
 )
 
 // tree is every command of shoal.
@@ -60,6 +61,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 	s.AddCommonFlags(root.Link())
 	addExamples(root, Examples())
 	addFlagTopics(root)
+	project.AddSuggestions(s, root)
 	return root
 }
 

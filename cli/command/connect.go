@@ -56,6 +56,9 @@ func (s *Shell) Connect() (*client.Client, error) {
 	if s.client != nil {
 		return s.client, nil
 	}
+	if err := s.useDirectoryContext(); err != nil {
+		return nil, err
+	}
 	h, err := s.Host.Resolve(s.Getenv)
 	if err != nil {
 		return nil, err

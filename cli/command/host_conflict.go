@@ -76,8 +76,23 @@ func (s *Shell) confirmNewDaemon(action, engine string) error {
 		"or this computer with --host %s", action, client.DefaultHost)
 }
 
-// UseFileContext applies the x-context of a compose file. If that selects another cluster, Connect returns a new client.
+// useDirectoryContext keeps all commands in a project's directory on the cluster that its deploys reach.
+func (s *Shell) useDirectoryContext() error {
+	hasFlag := s.Host.Addr != "" || s.Host.context != ""
+	if s.hasReadFile || hasFlag || s.DirectoryContext == nil {
+		return nil
+	}
+	name := s.DirectoryContext()
+	store, _ := contexts.Load(s.ConfigDir()) // a damaged file is reported when the host is resolved
+	if hasNoContexts := len(store.All()) == 0 && !store.IsDockerContext(name); hasNoContexts {
+		return nil
+	}
+	return s.UseFileContext(name)
+}
+
+// UseFileContext applies the x-context of a compose file, instead of that of the working directory. Call it before Connect.
 func (s *Shell) UseFileContext(name string) error {
+	s.hasReadFile = true
 	if name == "" {
 		return nil
 	}
@@ -109,10 +124,7 @@ func (s *Shell) UseFileContext(name string) error {
 	default:
 		s.Host.context = name
 		if current == nil || current.Name != name {
-			s.Close()
-			s.client = nil
-			s.connection = nil
-			fmt.Fprintf(s.Err, "x-context selects %q; commands that read no file need --context %[1]s\n", name)
+			fmt.Fprintf(s.Err, "x-context selects %q instead of the current context\n", name)
 		}
 	}
 	return nil

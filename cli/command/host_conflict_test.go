@@ -104,6 +104,35 @@ func TestFileContext(t *testing.T) {
 	}
 }
 
+func TestDirectoryContext(t *testing.T) {
+	for name, c := range map[string]struct {
+		stored      string
+		flags       Host
+		hasReadFile bool
+		want        string // the address, or a part of the error
+	}{
+		"another current context": {stored: "prod staging", want: "ssh://prod"},
+		"flag":                    {stored: "prod staging", flags: Host{context: "staging"}, want: "ssh://staging"},
+		"another file":            {stored: "prod staging", hasReadFile: true, want: "ssh://staging"},
+		"unknown name":            {stored: "staging", want: "shoal login --name prod"},
+		"no contexts":             {want: DefaultSocket},
+	} {
+		s := shellWith(t, c.stored, "")
+		s.Host = c.flags
+		s.hasReadFile = c.hasReadFile
+		s.DirectoryContext = func() string { return "prod" }
+		err := s.useDirectoryContext()
+		h, _ := s.Host.resolve(s.Getenv, false)
+		got := h.Addr
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, c.want) || len(s.Warnings()) > 0 {
+			t.Errorf("%s: got %s with the warnings %q", name, got, s.Warnings())
+		}
+	}
+}
+
 func TestLogoutKeepsOtherClusters(t *testing.T) {
 	s := shellWith(t, "a b c", "")
 	for _, step := range []struct{ context, removed string }{{"typo", ""}, {"a", "ssh://a"}, {"", "ssh://c"}, {"", ""}} {

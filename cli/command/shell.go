@@ -32,6 +32,8 @@ type Shell struct {
 	Version string
 	Getenv  func(string) string
 	Dial    func(ctx context.Context, network, addr string) (net.Conn, error) // replaces the host's, in tests
+	// DirectoryContext returns the x-context of the compose file in the working directory, or "".
+	DirectoryContext func() string
 
 	Host        Host           // values of the global flags
 	showVersion bool           // value of --version, which is looked for before parsing
@@ -44,6 +46,7 @@ type Shell struct {
 
 	newContextName string // value of --name
 	builtStack     string // from PreferBuilder
+	hasReadFile    bool   // from UseFileContext
 }
 
 // ConnectionError explains a request that got no response. hint is the advice for a socket without a daemon.

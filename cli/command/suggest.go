@@ -17,27 +17,60 @@ const maxSuggestions = 4
 var synonyms = map[string][]string{
 	"add":      {"create"},
 	"apply":    {"deploy"},
-	"cert":     {"certificate"},
-	"certs":    {"certificate"},
-	"chart":    {"app"},
-	"compose":  {"stack"},
 	"cordon":   {"pause"},
 	"create":   {"add", "set"},
 	"delete":   {"rm", "uninstall"},
 	"describe": {"inspect", "status"},
 	"destroy":  {"rm", "uninstall"},
-	"helm":     {"app"},
 	"inspect":  {"status"},
 	"new":      {"create", "add"},
 	"remove":   {"uninstall"},
 	"revoke":   {"rm"},
 	"rm":       {"uninstall"},
 	"show":     {"inspect"},
-	"svc":      {"service"},
 	"uncordon": {"activate"},
 	"undo":     {"rollback"},
 	"unpause":  {"resume"},
 	"update":   {"set", "upgrade", "deploy"},
+}
+
+// withoutGroup lists, for the words that other tools have at their top level, the commands that do the same here.
+//
+//nolint:gochecknoglobals // immutable
+var withoutGroup = map[string][]string{
+	"apps":       {"ls"},
+	"build":      {"deploy"},
+	"cert":       {"certificate"},
+	"certs":      {"route ls"},
+	"chart":      {"app"},
+	"compose":    {"stack"},
+	"config:set": {"service update"},
+	"cordon":     {"node pause"},
+	"delete":     {"stack rm", "service rm"},
+	"destroy":    {"stack rm"},
+	"diff":       {"stack diff"},
+	"domains":    {"route ls"},
+	"down":       {"stack rm"},
+	"drain":      {"node drain"},
+	"get":        {"ls", "ps", "service ls", "node ls"},
+	"helm":       {"app"},
+	"install":    {"app install"},
+	"plan":       {"stack plan"},
+	"ps:scale":   {"service scale"},
+	"redeploy":   {"deploy"},
+	"releases":   {"stack history"},
+	"remove":     {"stack rm", "service rm"},
+	"restart":    {"stack restart", "service restart"},
+	"rm":         {"stack rm", "service rm"},
+	"rollout":    {"status", "rollback", "service restart", "stack history"},
+	"scale":      {"service scale"},
+	"ssh":        {"exec"},
+	"start":      {"stack start"},
+	"stop":       {"stack stop"},
+	"svc":        {"service"},
+	"uncordon":   {"node activate"},
+	"uninstall":  {"app uninstall"},
+	"upgrade":    {"cluster upgrade", "app upgrade"},
 }
 
 // atTopLevel lists, for a group, the top-level commands that act on its objects. A namesake in
@@ -45,9 +78,9 @@ var synonyms = map[string][]string{
 //
 //nolint:gochecknoglobals // immutable
 var atTopLevel = map[string]string{
-	"app":     "logs ps",
+	"app":     "exec logs ps",
 	"cluster": "backup ca doctor init join join-token leave recover restore status unlock unlock-key update",
-	"git":     "history status",
+	"git":     "history",
 	"job":     "status why",
 	"node":    "join leave status why",
 	"route":   "why",
@@ -90,9 +123,12 @@ func (c *Command) root() *Command {
 
 // similarCommands returns the paths of the commands that word may mean in the group c.
 func (c *Command) similarCommands(word string) []string {
+	if meant := withoutGroup[word]; c.parent == nil && meant != nil {
+		return namesOf(meant, func(path string) string { return c.Name + " " + path })
+	}
 	inGroup := c.pathsOf(append(slices.Clone(synonyms[word]), strings.TrimSuffix(word, "s"))...)
 	paths := append(inGroup[:min(1, len(inGroup))], c.namesakes(word)...)
-	isSpelledRight := synonyms[word] != nil || c.root().hasCommand(word) // "stop" is no typo of "top"
+	isSpelledRight := synonyms[word] != nil || c.root().hasCommand(word) || strings.Contains(word, ":") // "stop" is no typo of "top"
 	if len(paths) > 0 || isSpelledRight {
 		return paths
 	}
@@ -103,15 +139,9 @@ func (c *Command) similarCommands(word string) []string {
 	return c.pathsOf(spelling.Closest(word, names)...)
 }
 
-// namesakes returns the paths of the commands called word that stand one level above or below where it was typed.
-func (c *Command) namesakes(word string) (paths []string) {
-	if c.parent == nil { // no object was named yet, so any group may be meant
-		for _, group := range c.Commands {
-			paths = append(paths, group.pathsOf(word)...)
-		}
-		return paths
-	}
-	if c.parent.parent == nil && slices.Contains(strings.Fields(atTopLevel[c.Name]), word) {
+// namesakes returns the path of the top-level command called word, if that acts on the objects of the group c.
+func (c *Command) namesakes(word string) []string {
+	if c.parent == c.root() && slices.Contains(strings.Fields(atTopLevel[c.Name]), word) {
 		return c.parent.pathsOf(word)
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"shoal/api/client"
 	"shoal/api/converge"
 	"shoal/cli/command"
+	"shoal/internal/apierr"
 )
 
 // targetHelp describes what resolveTarget accepts.
@@ -30,6 +31,9 @@ func resolveTarget(ctx context.Context, apiClient *client.Client, ref string) (s
 		return ref, nil
 	}
 	named, _, err := apiClient.InspectService(ctx, ref, swarm.ServiceInspectOptions{})
+	if isUnknown := c.ContainerJSONBase == nil && apierr.ReasonOf(err) == apierr.NoLeader; isUnknown {
+		return "", err
+	}
 	if err != nil || !strings.EqualFold(named.Spec.Name, ref) {
 		return ref, nil //nolint:nilerr // the request for the container reports what is wrong
 	}

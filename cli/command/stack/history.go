@@ -46,9 +46,7 @@ func (h *historyFlags) run(ctx context.Context, s *command.Shell, stack string) 
 		return err
 	}
 	if stack == "" && !h.all {
-		if q.Stack, err = projectStack(s); err != nil {
-			return err
-		}
+		q.Stack = project.Here().Stack
 	}
 	api, err := s.Connect()
 	if err != nil {
@@ -87,12 +85,6 @@ func (h *historyFlags) query(stack string, now time.Time) (q timeline.Query, err
 		return q, command.BadFlag("until", h.until, "must be after --since, which is %s", h.since)
 	}
 	return q, nil
-}
-
-// projectStack returns the stack of the working directory, or "", and selects its cluster.
-func projectStack(s *command.Shell) (string, error) {
-	file := project.Here()
-	return file.Stack, s.UseFileContext(file.Context)
 }
 
 // historyRow is a line of shoal history.

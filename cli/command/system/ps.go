@@ -52,11 +52,16 @@ func ended(t api.Task) bool {
 
 // narrow limits a filter to the stack with this name, or else to the service.
 func narrow(ctx context.Context, apiClient *client.Client, filter filters.Args, name string) error {
-	if _, err := apiClient.InspectStack(ctx, name); !errdefs.IsNotFound(err) {
+	_, stackErr := apiClient.InspectStack(ctx, name)
+	isOutOfScope := errdefs.IsPermissionDenied(stackErr) // a limited token gets this for the name of its service too
+	if !errdefs.IsNotFound(stackErr) && !isOutOfScope {
 		filter.Add("label", stackspec.Label+"="+name)
-		return err
+		return stackErr
 	}
 	found, _, err := apiClient.InspectService(ctx, name, swarm.ServiceInspectOptions{})
+	if err != nil && isOutOfScope {
+		return stackErr
+	}
 	if errdefs.IsNotFound(err) {
 		return errdefs.ErrNotFound.WithMessage("no such stack or service: " + name + "; see 'shoal ls'")
 	}

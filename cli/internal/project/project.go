@@ -3,7 +3,6 @@ package project
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,13 +10,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/compose"
+	"shoal/internal/apierr"
 )
 
 // Here describes the compose file of the working directory. It is empty if there is none.
@@ -37,50 +36,32 @@ const (
 
 // Connected is Shell.Connected for a command whose first operand may be a service or one of its slots.
 func Connected(s *command.Shell, use Use, run func(context.Context, *client.Client, []string) error) func(context.Context, []string) error {
-	return func(ctx context.Context, args []string) error {
+	return s.Connected(func(ctx context.Context, c *client.Client, args []string) error {
 		if len(args) == 0 {
-			return s.Connected(run)(ctx, args)
+			return run(ctx, c, args)
 		}
-		name, err := expand(ctx, s, use, args[0])
+		name, err := expand(ctx, s, c, use, args[0])
 		if err != nil {
 			return err
 		}
-		c, err := s.Connect()
-		if err != nil {
-			return err
-		}
-		err = run(ctx, c, slices.Concat([]string{name}, args[1:]))
-		if !errdefs.IsNotFound(err) {
-			return err
-		}
-		return withSuggestion(ctx, c, name, err)
-	}
+		return run(ctx, c, slices.Concat([]string{name}, args[1:]))
+	})
 }
 
 var slotSuffix = regexp.MustCompile(`\.\d+$`)
 
 // expand returns the full name of a service of the working directory, and any other name as it is.
-func expand(ctx context.Context, s *command.Shell, use Use, ref string) (string, error) {
+func expand(ctx context.Context, s *command.Shell, c *client.Client, use Use, ref string) (string, error) {
 	service := slotSuffix.ReplaceAllString(ref, "")
 	file := Here()
 	if !slices.Contains(file.Services, service) {
 		return ref, nil
 	}
-	c, err := s.Connect()
-	if err != nil {
-		return "", err
-	}
 	if isTaken, err := namesObject(ctx, c, service); isTaken || err != nil {
 		return ref, err
 	}
-	if err := s.UseFileContext(file.Context); err != nil {
-		return "", err
-	}
 	if file.Stack != "" {
 		return file.Stack + "_" + ref, nil
-	}
-	if c, err = s.Connect(); err != nil {
-		return "", err
 	}
 	stacks, err := c.ListStacks(ctx)
 	if err != nil {
@@ -94,27 +75,24 @@ func expand(ctx context.Context, s *command.Shell, use Use, ref string) (string,
 	return stack + "_" + ref, nil
 }
 
-// namesObject reports whether a service, stack, node or container has exactly this name. The start of an ID does not count.
+// namesObject reports whether a container, service, stack or node has exactly this name. The start of an ID does not count.
 func namesObject(ctx context.Context, c *client.Client, name string) (bool, error) {
+	container, err := c.ContainerInspect(ctx, name) // first, because that needs no leader
+	if err == nil && container.Name == "/"+name {
+		return true, nil
+	}
 	service, _, err := c.InspectService(ctx, name, swarm.ServiceInspectOptions{})
-	if client.IsConnectionFailed(err) {
+	if client.IsConnectionFailed(err) || apierr.ReasonOf(err) == apierr.NoLeader {
 		return false, err
 	}
 	if err == nil && strings.EqualFold(service.Spec.Name, name) {
 		return true, nil
 	}
-	// Without an answer, the command reports the reason itself. It may work without a leader.
-	if isUnanswered := errdefs.IsUnavailable(err) || errdefs.IsInternal(err); isUnanswered {
-		return true, nil
-	}
 	if _, err := c.InspectStack(ctx, name); err == nil {
 		return true, nil
 	}
-	if node, err := c.InspectNode(ctx, name); err == nil && !strings.HasPrefix(node.ID, name) {
-		return true, nil
-	}
-	container, err := c.ContainerInspect(ctx, name)
-	return err == nil && container.Name == "/"+name, nil
+	node, err := c.InspectNode(ctx, name)
+	return err == nil && !strings.HasPrefix(node.ID, name), nil
 }
 
 func stacksWith(stacks []stackspec.Stack, service string) []stackspec.Stack {
@@ -141,22 +119,4 @@ func chooseStack(file compose.Identity, candidates []stackspec.Stack, use Use) s
 		return matching[0]
 	}
 	return ""
-}
-
-// withSuggestion adds the services of stacks that have this short name to an error.
-func withSuggestion(ctx context.Context, c *client.Client, ref string, err error) error {
-	const maxSuggestions = 4
-	stacks, _ := c.ListStacks(ctx) // the error stands without a suggestion
-	var names []string
-	for _, stack := range stacksWith(stacks, slotSuffix.ReplaceAllString(ref, "")) {
-		names = append(names, stack.Name+"_"+ref)
-	}
-	if len(names) == 0 {
-		return err
-	}
-	suggestion := "Did you mean '" + strings.Join(names[:min(len(names), maxSuggestions)], "' or '") + "'?"
-	if exit, ok := errors.AsType[*command.ExitError](err); ok {
-		return &command.ExitError{Code: exit.Code, Err: fmt.Errorf("%w\n%s", exit.Err, suggestion)}
-	}
-	return fmt.Errorf("%w\n%s", err, suggestion)
 }

@@ -18,6 +18,7 @@ import (
 	"shoal/api/client"
 	"shoal/api/gitspec"
 	"shoal/api/ingress"
+	"shoal/api/notify"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -33,6 +34,8 @@ type application struct {
 
 	// running and desired count its tasks, without those of jobs.
 	running, desired uint64
+	// sourceFailure becomes a problem only if it lasts.
+	sourceFailure string
 }
 
 // objects are what applications consist of.
@@ -181,9 +184,15 @@ func (a *application) setSource(source gitspec.Source) {
 	if ref := cmp.Or(source.Tag, source.Branch); ref != "" {
 		a.Source += "#" + ref
 	}
-	if source.Paused != "" {
+	switch {
+	case source.Paused != "":
 		a.Source += " (paused)"
+	case source.Failure.Error != "":
+		a.Source += " (failing)"
+	case len(source.Changed) > 0:
+		a.Source += " (changed by hand)"
 	}
+	a.sourceFailure = source.Failure.Error
 	a.State = cmp.Or(a.State, "not deployed")
 }
 
@@ -199,20 +208,20 @@ func (a *application) countTasks(service swarm.Service) {
 
 // addObservedState adds what is wrong now to the outcome of the last deploy.
 func (a *application) addObservedState() {
-	observed := ""
-	switch {
-	case len(a.Problems) > 0:
-		observed = a.Problems[0].State // the most serious
-	case a.running < a.desired && !stackspec.Phase(a.State).IsStopped():
-		observed = fmt.Sprintf("%d of %d tasks running", a.running, a.desired)
+	var parts []string
+	if a.State != string(stackspec.Deployed) {
+		parts = append(parts, a.State)
 	}
-	switch {
-	case observed == "" || observed == a.State:
-	case a.State == string(stackspec.Deployed):
-		a.State = observed
-	default:
-		a.State += ", " + observed
+	if a.running < a.desired && !stackspec.Phase(a.State).IsStopped() {
+		parts = append(parts, fmt.Sprintf("%d of %d tasks running", a.running, a.desired))
 	}
+	isNews := func(p api.Problem) bool {
+		return p.Kind != notify.DeployFailed || a.State == string(stackspec.Deployed)
+	}
+	if i := slices.IndexFunc(a.Problems, isNews); i >= 0 { // the most serious comes first
+		parts = append(parts, a.Problems[i].State)
+	}
+	a.State = cmp.Or(strings.Join(slices.Compact(parts), ", "), a.State)
 }
 
 // addresses are where users reach the application.

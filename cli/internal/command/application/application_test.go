@@ -12,6 +12,7 @@ import (
 	"shoal/api/appspec"
 	"shoal/api/gitspec"
 	"shoal/api/ingress"
+	"shoal/api/notify"
 	"shoal/api/stackspec"
 )
 
@@ -56,13 +57,14 @@ func TestApplications(t *testing.T) {
 			{Name: "gone", History: []appspec.Revision{chart("1.0.0", appspec.Uninstalled)}},
 		},
 		sources: []gitspec.Source{
-			{Spec: gitspec.Spec{Stack: "blog", URL: "https://git.test/blog", Branch: "main"}},
+			{Spec: gitspec.Spec{Stack: "blog", URL: "https://git.test/blog", Branch: "main"}, Status: gitspec.Status{Failure: gitspec.Failure{Error: "refused"}}},
 			{Spec: gitspec.Spec{Stack: "new", URL: "https://git.test/new"}, Paused: "by a user"},
 		},
 		routes: []ingress.RouteStatus{
 			{Service: "shop_web", URL: "https://shop.test"}, {Service: "shop_web", URL: "https://shop.test"}, {Service: "shop_web", URL: "https://b.test"},
 		},
 		problems: []api.Problem{
+			{Stack: "blog", Kind: notify.DeployFailed, State: "deploy failed"},
 			{Stack: "blog", State: "down"},
 			{Stack: "blog", State: "slow"},
 			{Object: api.ProblemObject{ID: "id-lone"}, State: "crashing"},
@@ -74,9 +76,9 @@ func TestApplications(t *testing.T) {
 		got = append(got, row{a.Name, a.State, firstOf(a.addresses()), a.Version, a.Source})
 	}
 	want := []row{
-		{"blog", "rolled back, down", "", "revision 1", "https://git.test/blog#main"},
+		{"blog", "rolled back, 0 of 2 tasks running, down", "", "revision 1", "https://git.test/blog#main (failing)"},
 		{"cache", "deployed", "*:81->80/tcp", "nginx:1", "service"},
-		{"lone", "crashing", "", "nginx:1", "service"},
+		{"lone", "0 of 2 tasks running, crashing", "", "nginx:1", "service"},
 		{"new", "not deployed", "", "", "https://git.test/new (paused)"},
 		{"off", "stopped", "", "revision 1", "shoal deploy"},
 		{"old", "3 of 4 tasks running", "", "", "docker stack deploy"},

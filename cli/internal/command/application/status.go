@@ -96,5 +96,9 @@ func (a *application) amend(why api.Why) api.Why {
 			why.Fix = problem.Fix
 		}
 	}
+	isFailureMentioned := slices.ContainsFunc(why.Evidence, func(line string) bool { return strings.Contains(line, a.sourceFailure) })
+	if a.sourceFailure != "" && !isFailureMentioned {
+		why.Evidence = append(why.Evidence, "its Git source fails: "+a.sourceFailure)
+	}
 	return why
 }
