@@ -34,6 +34,8 @@ type application struct {
 
 	// running and desired count its tasks, without those of jobs.
 	running, desired uint64
+	// releaseFailure says why the latest revision of its release has failed.
+	releaseFailure string
 	// sourceFailure becomes a problem only if it lasts.
 	sourceFailure string
 }
@@ -176,6 +178,9 @@ func (a *application) setRelease(release appspec.Release) {
 	a.Version = current.Chart.Version
 	if latest.Status != appspec.Deployed {
 		a.State = string(latest.Status)
+	}
+	if latest.Status == appspec.Failed {
+		a.releaseFailure = cmp.Or(release.Operation.Error, latest.Description)
 	}
 }
 
