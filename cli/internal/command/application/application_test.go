@@ -102,3 +102,19 @@ func TestExplanationIncludesProblems(t *testing.T) {
 		t.Errorf("with a failing service: %+v", why)
 	}
 }
+
+func TestAFailedInstallIsExplainedOnce(t *testing.T) {
+	const failure = "service site_web: no such image"
+	o := objects{
+		releases: []appspec.Release{{Name: "site", History: []appspec.Revision{{Status: appspec.Failed}}, Operation: appspec.Operation{Error: failure}}},
+		problems: []api.Problem{{Kind: notify.DeployFailed, Stack: "site", State: "deploy failed", Summary: "the deploy failed", Cause: failure, Fix: "other"}},
+	}
+	a := o.applications()[0]
+	want := api.Why{
+		Kind: "application", Name: "site", State: "failed", Cause: "it has no services, because its release has failed: " + failure,
+		Evidence: []string{"the deploy failed"}, Fix: "shoal app status site", Fixes: []string{"shoal app status site"},
+	}
+	if diff := cmp.Diff(want, a.amend(a.explainEmpty())); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}

@@ -71,9 +71,23 @@ func statusOf(ctx context.Context, s *command.Shell, c *client.Client, name stri
 	case i < 0:
 		return status{Why: why}, nil
 	case why.Name != name: // a Git source or a release without services
-		why = api.Why{Kind: "application", Name: name, Cause: "it has no services"}
+		why = all[i].explainEmpty()
 	}
 	return status{Why: all[i].amend(why), Application: all[i]}, nil
+}
+
+// explainEmpty explains an application that has no services.
+func (a *application) explainEmpty() api.Why {
+	why := api.Why{Kind: "application", Name: a.Name, Cause: "it has no services"}
+	if a.releaseFailure != "" {
+		why.Cause += ", because its release has failed: " + a.releaseFailure
+		why.Fix = "shoal app status " + a.Name
+	}
+	return why
+}
+
+func mentions(lines []string, text string) bool {
+	return slices.ContainsFunc(lines, func(line string) bool { return strings.Contains(line, text) })
 }
 
 // amend adds what the explanation of the services leaves out, such as a commit that could not be deployed.
@@ -86,18 +100,24 @@ func (a *application) amend(why api.Why) api.Why {
 	}
 	hasFix := len(why.Fixes) > 0
 	for _, problem := range a.Problems {
-		isMentioned := slices.ContainsFunc(why.Evidence, func(line string) bool { return strings.Contains(line, problem.Summary) })
-		if !isMentioned {
+		isCauseKnown := problem.Cause != "" && mentions(append([]string{why.Cause}, why.Evidence...), problem.Cause)
+		switch {
+		case mentions(why.Evidence, problem.Summary):
+		case isCauseKnown:
+			why.Evidence = append(why.Evidence, problem.Summary)
+		default:
 			why.Evidence = append(why.Evidence, strings.TrimSuffix(problem.Summary+": "+problem.Cause, ": "))
 		}
-		if !hasFix && problem.Fix != "" {
-			hasFix = true
+		if hasFix || problem.Fix == "" {
+			continue
+		}
+		hasFix = true
+		why.Fix = problem.Fix
+		if !isCauseKnown {
 			why.Cause = cmp.Or(problem.Cause, problem.Summary)
-			why.Fix = problem.Fix
 		}
 	}
-	isFailureMentioned := slices.ContainsFunc(why.Evidence, func(line string) bool { return strings.Contains(line, a.sourceFailure) })
-	if a.sourceFailure != "" && !isFailureMentioned {
+	if a.sourceFailure != "" && !mentions(why.Evidence, a.sourceFailure) {
 		why.Evidence = append(why.Evidence, "its Git source fails: "+a.sourceFailure)
 	}
 	return why
