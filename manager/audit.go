@@ -47,7 +47,7 @@ func (s apiStore) signed(ctx context.Context, plan func(*state.View) ([]state.Ch
 	signed = func(v *state.View) ([]state.Change, error) {
 		record = nil
 		changes, err := plan(v)
-		if err != nil || len(changes) == 0 {
+		if err != nil || !slices.ContainsFunc(changes, hasEffect) {
 			return changes, err
 		}
 		record = new(started)
@@ -61,6 +61,9 @@ func (s apiStore) signed(ctx context.Context, plan func(*state.View) ([]state.Ch
 		}
 	}
 }
+
+// hasEffect is false for the stored response to a request, which is all that a refusal writes.
+func hasEffect(c state.Change) bool { return c.Kind() != state.KindRequest }
 
 // whatOf names what changes, without what it becomes.
 func whatOf(v *state.View, changes []state.Change) (what []string) {

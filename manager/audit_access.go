@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"shoal/internal/apierr"
@@ -31,12 +32,25 @@ const (
 type accessLog struct {
 	*local
 	client  *http.Client // reaches other managers
-	waiting chan state.Audit
+	waiting chan queuedAccess
 }
 
-// RecordAccess audits an access to a container without waiting. The record has Who, Call, Topic and an Action
-// that the container completes, such as "ran psql in".
-func (m *Manager) RecordAccess(record state.Audit, container string) {
+// queuedAccess is the record of an attempt, or the one that replaces it after a success.
+type queuedAccess struct {
+	record state.Audit
+	key    accessKey
+}
+
+// accessKey is the same for an attempt, its success and their repetitions.
+type accessKey struct{ who, action string }
+
+// isAttempt relies on the rule that only an access that has succeeded appears in timelines.
+func isAttempt(record state.Audit) bool { return record.Topic == "" }
+
+// RecordAccess audits an attempt to access a container, without waiting. Calling succeeded replaces that with record,
+// which has Who, Call, Topic and an Action. The container completes both attempt and the Action, such as
+// "tried to run psql in" and "ran psql in".
+func (m *Manager) RecordAccess(record state.Audit, attempt, container string) (succeeded func()) {
 	v := m.store.View()
 	if place, err := query.Locate(v, container); err == nil && place.Task != nil {
 		container = query.TaskName(v, place.Task)
@@ -46,38 +60,62 @@ func (m *Manager) RecordAccess(record state.Audit, container string) {
 		}
 	}
 	record.Action += " container " + container
-	m.accesses.add(record)
+	done := newAccess(record)
+	attempt += " container " + container
+	tried := done
+	tried.record = state.Audit{ID: done.record.ID, At: done.record.At, Who: record.Who, Call: record.Call, Action: attempt, What: []string{attempt}}
+	m.accesses.queue(tried)
+	return func() { m.accesses.queue(done) }
 }
 
-// add queues a record that has Who, Call and Action.
-func (l *accessLog) add(record state.Audit) {
+func newAccess(record state.Audit) queuedAccess {
 	record.At = time.Now().UTC().Round(0)
 	record.ID = auditKey(record.At)
 	record.What = []string{record.Action}
-	l.log.Info("accessed", "component", "audit", "who", record.Who, "call", record.Call, "what", record.Action)
+	return queuedAccess{record: record, key: accessKey{who: record.Who, action: record.Action}}
+}
+
+// add queues a record of something that has happened. It has Who, Call, Topic and Action.
+func (l *accessLog) add(record state.Audit) { l.queue(newAccess(record)) }
+
+func (l *accessLog) queue(a queuedAccess) {
+	l.log.Info("accessed", "component", "audit", "who", a.record.Who, "call", a.record.Call, "what", a.record.Action)
 	select {
-	case l.waiting <- record:
+	case l.waiting <- a:
 	default:
 		l.log.Warn("too many accesses are waiting for the audit log; this one is only in the daemon's log", "component", "audit")
 	}
 }
 
 func (l *accessLog) run(ctx context.Context) error {
-	recordedAt := map[[2]string]time.Time{}
+	recent := recentAccesses{}
 	for {
-		var record state.Audit
 		select {
 		case <-ctx.Done():
 			return nil
-		case record = <-l.waiting:
-		}
-		maps.DeleteFunc(recordedAt, func(_ [2]string, at time.Time) bool { return record.At.Sub(at) >= sameAccess })
-		key := [2]string{record.Who, record.Action}
-		if _, isRepeated := recordedAt[key]; !isRepeated {
-			recordedAt[key] = record.At
-			l.deliver(ctx, record)
+		case a := <-l.waiting:
+			if record, isNew := recent.add(a); isNew {
+				l.deliver(ctx, record)
+			}
 		}
 	}
+}
+
+// recentAccesses has the records of the last sameAccess.
+type recentAccesses map[accessKey]state.Audit
+
+// add returns the record to store, unless a is a repetition. A success takes the place of the recorded attempt.
+func (recent recentAccesses) add(a queuedAccess) (_ state.Audit, isNew bool) {
+	record := a.record
+	maps.DeleteFunc(recent, func(_ accessKey, old state.Audit) bool { return record.At.Sub(old.At) >= sameAccess })
+	if earlier, isRepeated := recent[a.key]; isRepeated {
+		if isAttempt(record) || !isAttempt(earlier) {
+			return record, false
+		}
+		record.ID = earlier.ID
+	}
+	recent[a.key] = record
+	return record, true
 }
 
 // deliver retries until the record is stored, or the leader turns out to be too old for it.
@@ -117,11 +155,17 @@ func (l *accessLog) save(ctx context.Context, record state.Audit) error {
 }
 
 func planAccess(v *state.View, record state.Audit) []state.Change {
-	if v.Object(state.KindAudit, record.ID) != nil { // the response to an earlier attempt was lost
+	stored, isStored := v.Object(state.KindAudit, record.ID).(*state.Audit)
+	isDuplicate := isStored && (isAttempt(record) || slices.Equal(stored.What, record.What))
+	if isDuplicate { // the response to an earlier delivery was lost
 		return nil
 	}
 	if !v.HasLevel(state.LevelTimeline) {
 		record = state.Audit{ID: record.ID, Who: record.Who, Call: record.Call, What: record.What}
+	}
+	if isStored {
+		record.Meta = stored.Meta
+		return []state.Change{state.Put(&record)}
 	}
 	if accesses := audit.Accesses(v); len(accesses) >= audit.MaxAccesses {
 		return []state.Change{state.Delete(state.KindAudit, accesses[0].ID), state.Put(&record)}

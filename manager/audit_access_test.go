@@ -30,3 +30,28 @@ func TestAccessesDisplaceNoChangeAndNeedNoNewLevel(t *testing.T) {
 		t.Errorf("a repeated record makes %d changes", len(changes))
 	}
 }
+
+func TestASuccessReplacesItsAttempt(t *testing.T) {
+	store := statetest.New(&state.Cluster{FeatureLevel: state.Level})
+	recent := recentAccesses{}
+	start := time.Now()
+	add := func(id string, after time.Duration, action string, topic timeline.Kind) state.Audit {
+		record := state.Audit{ID: id, At: start.Add(after), Action: action, What: []string{action}, Topic: topic}
+		if stored, isNew := recent.add(queuedAccess{record: record}); isNew {
+			store.Apply(planAccess(store.View(), stored)...)
+		}
+		return record
+	}
+	failed := add("1", 0, "tried", "")
+	add("2", time.Second, "tried", "")
+	add("2", time.Second, "ran", timeline.Access)
+	store.Apply(planAccess(store.View(), failed)...) // a late duplicate
+	add("3", 2*sameAccess, "tried", "")
+	got := ""
+	for a := range store.View().Audits() {
+		got += a.Action + ";"
+	}
+	if got != "ran;tried;" {
+		t.Errorf("the log has %q", got)
+	}
+}

@@ -33,7 +33,7 @@ func (m *Manager) compose() (err error) {
 		return m.cfg.Dial(ctx, addr, RPCProtocol)
 	}}
 	m.toLeader = &leaderClient{local: m.local, client: &http.Client{Transport: newForwardingTransport(m.cfg.Dial)}}
-	m.accesses = &accessLog{local: m.local, client: m.toLeader.client, waiting: make(chan state.Audit, maxWaitingAccesses)}
+	m.accesses = &accessLog{local: m.local, client: m.toLeader.client, waiting: make(chan queuedAccess, maxWaitingAccesses)}
 	m.nodes = newNodeClient(m.local, m.accesses.add)
 	m.levels = &levels{m.local, m.nodes}
 	m.membership = membership.New(membership.Config{

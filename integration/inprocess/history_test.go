@@ -268,3 +268,30 @@ func TestAccessToContainersIsAuditedWithoutAQuorum(t *testing.T) {
 		lacks(t, m.log(1<<20), "hunter2")
 	}
 }
+
+func TestRefusedRequestsAreNotRecordedAsDone(t *testing.T) {
+	t.Parallel()
+	c := form(t, 1, 1)
+	manager := c.machines[0]
+	worker := c.machines[1]
+	admin := manager.admin(t)
+	admin.must(admin.deployLine("shop", "services: {web: {image: 'web:1', deploy: {mode: global, update_config: {monitor: 10ms}}}}"))
+	admin.refused("rollback shop", "no previous revision")
+	admin.refused("rollback web", "not found")
+	run := func(containerID, program string) error {
+		_, err := manager.api.ContainerExecCreate(t.Context(), containerID, container.ExecOptions{Cmd: []string{program}})
+		return err
+	}
+	remote := worker.engine.Containers()[0].ID
+	harness.Must(t, run(remote, "psql"))
+	lacks(t, admin.awaitText("audit", "ran psql in"), "tried to")
+	worker.stop()
+	if run(remote, "vacuumdb") == nil {
+		t.Fatal("an exec on a stopped node has succeeded")
+	}
+	harness.Must(t, run(manager.engine.Containers()[0].ID, "top")) // records are stored in order
+	audit := admin.awaitText("audit", "ran top in")
+	harness.Contains(t, audit, "tried to run vacuumdb in container shop_web.")
+	lacks(t, audit, "rolled back", "ran vacuumdb")
+	lacks(t, admin.must("history --all", "ran psql in", "ran top in"), "rolled back", "vacuumdb")
+}

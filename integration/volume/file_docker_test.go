@@ -62,6 +62,6 @@ func singleFiles(t *testing.T, s *harness.Site, repository string) {
 	if got := inVolume("cat 2024/dog"); got != "dog" || s.ContainerOf(t, h2, "photos_web") != container {
 		t.Errorf("the file has %q, or the task was replaced", got)
 	}
-	typed("shoal audit", `downloaded "2024/01" of backup`)
+	typed("shoal audit", `started to download "2024/01" of backup`)
 	typed(owner+"shoal history photos", "volume photos_data was backed up as ", "the restore of files of volume photos_data succeeded")
 }

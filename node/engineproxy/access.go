@@ -28,22 +28,31 @@ const (
 // programName excludes a script or an assignment that was given as the command.
 var programName = regexp.MustCompile(`^(?:[\w.+-]*/)*([\w.+-]{1,32})$`)
 
-// recordAccess audits a request if it reaches into a container.
-func recordAccess(mgr *manager.Manager, r *http.Request, container string) {
-	if record, isAccess := accessOf(r, container); isAccess {
-		mgr.RecordAccess(record, container)
+// recordAccess audits a request if it reaches into a container. The response must go to the returned writer.
+func recordAccess(mgr *manager.Manager, w http.ResponseWriter, r *http.Request, container string) http.ResponseWriter {
+	record, attempt := accessOf(r, container)
+	if attempt == "" {
+		return w
 	}
+	return &accessWriter{ResponseWriter: w, succeeded: mgr.RecordAccess(record, attempt, container)}
 }
 
 // logAccess is recordAccess for a worker, which cannot write to the audit log.
-func (e *Proxy) logAccess(r *http.Request, container string) {
-	if record, isAccess := accessOf(r, container); isAccess {
-		e.log.Info("accessed", "component", "audit", "who", record.Who, "call", record.Call, "what", record.Action+" container "+container)
+func (e *Proxy) logAccess(w http.ResponseWriter, r *http.Request, container string) http.ResponseWriter {
+	record, attempt := accessOf(r, container)
+	if attempt == "" {
+		return w
 	}
+	log := func(action string) {
+		e.log.Info("accessed", "component", "audit", "who", record.Who, "call", record.Call, "what", action+" container "+container)
+	}
+	log(attempt)
+	return &accessWriter{ResponseWriter: w, succeeded: func() { log(record.Action) }}
 }
 
 // accessOf words a request without its arguments and variables, which may be secrets.
-func accessOf(r *http.Request, container string) (record state.Audit, isAccess bool) {
+// attempt is the action before it has succeeded, or "" if the request is no access.
+func accessOf(r *http.Request, container string) (record state.Audit, attempt string) {
 	action := path.Base(r.URL.Path)
 	if strings.HasPrefix(r.URL.Path, api.ForwardPath) {
 		action = "forward"
@@ -52,28 +61,36 @@ func accessOf(r *http.Request, container string) (record state.Audit, isAccess b
 	record.Topic = timeline.Access
 	switch r.Method + " " + action {
 	case "POST exec":
-		record.Action = "ran " + programOf(r) + " in"
+		program := programOf(r)
+		attempt = "run " + program + " in"
+		record.Action = "ran " + program + " in"
 	case "POST attach":
+		attempt = "attach to"
 		record.Action = "attached to"
 	case "GET archive":
+		attempt = fmt.Sprintf("copy %q from", file)
 		record.Action = fmt.Sprintf("copied %q from", file)
 	case "PUT archive":
+		attempt = fmt.Sprintf("copy files to %q in", file)
 		record.Action = fmt.Sprintf("copied files to %q in", file)
 	case "POST forward":
 		port, _ := strconv.ParseUint(r.URL.Query().Get("port"), 10, 16) // the node refuses another value
+		attempt = fmt.Sprintf("forward a connection to port %d of", port)
 		record.Action = fmt.Sprintf("forwarded a connection to port %d of", port)
 	case "POST kill":
 		record.Topic = timeline.Kill
+		attempt = "send a signal to"
 		record.Action = "sent a signal to"
 		if signal := r.URL.Query().Get("signal"); signal == "" || signal == "9" || strings.HasSuffix(signal, "KILL") {
+			attempt = "kill"
 			record.Action = "killed"
 		}
 	default:
-		return record, false
+		return record, ""
 	}
 	record.Who = author.Join(r.Header.Get(api.UserHeader), authz.CallerOf(r.Context()).String())
 	record.Call = r.Method + " /containers/" + container + "/" + action
-	return record, true
+	return record, "tried to " + attempt
 }
 
 // programOf returns the name of an exec's program, and leaves the body to be read again.

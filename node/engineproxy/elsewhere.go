@@ -18,24 +18,25 @@ import (
 )
 
 // Elsewhere answers a call that is about a container of another node, or one of
-// this node by a name that only the cluster knows. It reports whether it did:
-// what the engine here knows, it answers.
+// this node, whose accesses it audits. It reports whether it did: the engine
+// answers the other calls.
 func (e *Proxy) Elsewhere(mgr *manager.Manager, nodeID string, w http.ResponseWriter, r *http.Request) bool {
 	ref, exec, ok := relay.Carries(r.Method, r.URL.Path)
 	if !ok {
 		return false
 	}
 	if mgr == nil {
-		e.logAccess(r, ref)
-		return false
+		e.Original(e.logAccess(w, r, ref), r)
+		return true
 	}
 	if exec {
 		return execElsewhere(mgr, w, r, ref)
 	}
 	status, inspected, err := e.call(r.Context(), http.MethodGet, enginePath(r, "/containers/"+url.PathEscape(ref)+"/json"), nil)
 	if err == nil && status != http.StatusNotFound {
-		recordAccess(mgr, r, cmp.Or(nameOf(inspected), plain.Line(ref, maxPathBytes)))
-		return false
+		w = recordAccess(mgr, w, r, cmp.Or(nameOf(inspected), plain.Line(ref, maxPathBytes)))
+		e.Original(w, r)
+		return true
 	}
 	place, err := mgr.Locate(ref)
 	switch {
@@ -47,7 +48,7 @@ func (e *Proxy) Elsewhere(mgr *manager.Manager, nodeID string, w http.ResponseWr
 	}
 	path := strings.Replace(r.URL.Path, "/containers/"+ref+"/", "/containers/"+place.ID+"/", 1)
 	if place.NodeID == nodeID {
-		recordAccess(mgr, r, place.ID)
+		w = recordAccess(mgr, w, r, place.ID)
 		r = r.Clone(r.Context())
 		r.URL.Path, r.URL.RawPath = path, ""
 		e.Original(w, r)
@@ -59,7 +60,7 @@ func (e *Proxy) Elsewhere(mgr *manager.Manager, nodeID string, w http.ResponseWr
 
 // RelayTo has the node of a container serve r at path.
 func RelayTo(mgr *manager.Manager, place query.Place, path string, w http.ResponseWriter, r *http.Request) {
-	recordAccess(mgr, r, place.ID)
+	w = recordAccess(mgr, w, r, place.ID)
 	mgr.Relay().Serve(w, r, target(r, place, path), tellExec(r, place.NodeID)) //nolint:bodyclose // nothing is opened here
 }
 
@@ -126,7 +127,7 @@ func ForwardPort(mgr *manager.Manager, w http.ResponseWriter, r *http.Request) {
 
 // ForwardTo connects the client to the port that r names.
 func ForwardTo(mgr *manager.Manager, place query.Place, w http.ResponseWriter, r *http.Request) {
-	recordAccess(mgr, r, place.ID)
+	w = recordAccess(mgr, w, r, place.ID)
 	mgr.Relay().Serve(w, r, relay.Target{
 		NodeID: place.NodeID, Name: place.Node, TTY: true, // what is not framed
 		Path: "/containers/" + place.ID + "/forward", Query: url.Values{"port": {r.URL.Query().Get("port")}}.Encode(),

@@ -15,7 +15,8 @@ import (
 const KindAudit Kind = "audit"
 
 // Audit says who changed what. It is written with the change that it tells of, in
-// one update, and never changed; it holds names and no values.
+// one update; it holds names and no values. Only that of an attempt to access a container
+// is ever changed, when the access succeeds.
 type Audit struct {
 	ID string // sorts by time
 	swarm.Meta

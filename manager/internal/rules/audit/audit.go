@@ -58,7 +58,7 @@ func isChange(a *state.Audit) bool {
 func readAction(what string) string {
 	switch verb, rest, _ := strings.Cut(what, " "); verb {
 	case "download":
-		return "downloaded " + rest
+		return "started to download " + rest
 	case "certificate":
 		return "issued a " + what
 	}

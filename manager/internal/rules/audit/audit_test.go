@@ -28,13 +28,13 @@ func TestEveryWriteHasAPhrase(t *testing.T) {
 func TestRecordsOfEarlierVersionsAreWorded(t *testing.T) {
 	const serviceID = "0123456789abcdefghijklmno"
 	for want, record := range map[string]state.Audit{
-		"created service web":                     {Call: "POST /services/create", What: []string{"put network n", "put service web"}},
-		"updated service web":                     {Call: "POST /services/" + serviceID + "/update", What: []string{"put service web"}},
-		"deployed stack shop":                     {Call: "POST /shoal/v1/stacks/shop", What: []string{"put service shop_web"}},
-		"issued a certificate for client ci":      {Call: "POST /shoal/v1/certificates", What: []string{"certificate for client ci"}},
-		"read secrets of release shop":            {Call: "GET /shoal/v1/releases/shop/lookup", What: []string{"read secrets of release shop"}},
-		`downloaded "a" of backup 1 of volume db`: {Call: "POST /shoal/v1/volumes/db/files/download", What: []string{`download "a" of backup 1 of volume db`}},
-		"put thing a, remove thing b":             {Call: "POST /shoal/v1/things", What: []string{"put thing a", "remove thing b"}},
+		"created service web":                              {Call: "POST /services/create", What: []string{"put network n", "put service web"}},
+		"updated service web":                              {Call: "POST /services/" + serviceID + "/update", What: []string{"put service web"}},
+		"deployed stack shop":                              {Call: "POST /shoal/v1/stacks/shop", What: []string{"put service shop_web"}},
+		"issued a certificate for client ci":               {Call: "POST /shoal/v1/certificates", What: []string{"certificate for client ci"}},
+		"read secrets of release shop":                     {Call: "GET /shoal/v1/releases/shop/lookup", What: []string{"read secrets of release shop"}},
+		`started to download "a" of backup 1 of volume db`: {Call: "POST /shoal/v1/volumes/db/files/download", What: []string{`download "a" of backup 1 of volume db`}},
+		"put thing a, remove thing b":                      {Call: "POST /shoal/v1/things", What: []string{"put thing a", "remove thing b"}},
 	} {
 		if got := Action(&record); got != want {
 			t.Errorf("%s: got %q, want %q", record.Call, got, want)
