@@ -119,6 +119,8 @@ type condition struct {
 	object              api.ProblemObject
 	stack               string
 	summary, cause, fix string
+	// state overrides that of the kind.
+	state string
 	// variant identifies the cause and the version, without spaces or figures that change. A new one is announced again.
 	variant string
 	// explain adds what "shoal why" says of the object.

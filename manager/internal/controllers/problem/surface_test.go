@@ -20,6 +20,7 @@ type scenario struct {
 	name  string
 	kind  notify.Kind
 	check string // the line of "shoal status"
+	state string // optional
 	// audience is "shop" for a problem of that stack, "all" for one that every stack sees, and otherwise "".
 	audience string
 	// delay is when it must be listed at the latest.
@@ -138,6 +139,9 @@ func (c *cluster) wantShown(s scenario) api.Problem {
 	p := listed[i]
 	if slices.Contains([]string{string(p.Severity), p.Object.Name, p.State, p.Summary, p.Cause, p.Fix}, "") || p.StartedAt.IsZero() {
 		c.t.Errorf("incomplete: %+v", p)
+	}
+	if s.state != "" && p.State != s.state {
+		c.t.Errorf("the state is %q, want %q", p.State, s.state)
 	}
 	if !s.isLocal && !slices.Contains(c.list(c.follower, nil), p) {
 		c.t.Errorf("a follower lacks %+v", p)

@@ -172,7 +172,7 @@ func (s *sighting) lastingVariant(current string, now time.Time) string {
 
 func (c finding) item(first time.Time) Item {
 	item := Item{IsOccurrence: !c.at.IsZero(), IsNotice: c.notice, Problem: api.Problem{
-		ID: c.key, Kind: c.kind.name, Severity: c.kind.severity, Object: c.object, Stack: c.stack, State: c.kind.state,
+		ID: c.key, Kind: c.kind.name, Severity: c.kind.severity, Object: c.object, Stack: c.stack, State: cmp.Or(c.state, c.kind.state),
 		Summary: c.summary, Cause: c.cause, Fix: c.fix, StartedAt: cmp.Or(c.at, first).UTC().Round(0),
 	}}
 	if c.critical {

@@ -127,6 +127,7 @@ func failedBackups(f facts) (found []condition) {
 		c.fix = "shoal volume repository ls"
 		if backup.Kind == volumespec.BackupDamaged { // which hides whether new ones succeed
 			c.key = "damaged/" + backup.Object
+			c.state = "backup damaged"
 			c.summary = "a backup has failed its verification for " + backup.Object
 			c.fix = "shoal volume backups --repo " + backup.Repository
 			c.critical = true
@@ -147,6 +148,7 @@ func emptyBackup(v *state.View, s query.BackupSubject) []condition {
 	if !isInUse(v, s.Volume) {
 		return []condition{unknown(c.key)}
 	}
+	c.state = "backup empty"
 	c.summary = "the last backup of volume " + c.object.Name + " is empty"
 	c.cause = "its service may keep its data at another path, or the data was deleted"
 	c.fix = fmt.Sprintf(`check the target of the mount; once it has data, run "shoal volume backup %s --repo %s"`, c.object.Name, s.Policy.To)
@@ -163,6 +165,7 @@ func shrunkBackup(v *state.View, s query.BackupSubject) []condition {
 	if r.Last.Bytes == 0 {
 		return []condition{unknown(c.key)} // emptyBackup reports it
 	}
+	c.state = "backup shrunk"
 	c.summary = "the last backup of volume " + c.object.Name + " is far smaller than an earlier one"
 	c.cause = fmt.Sprintf("it has %s, and backup %s has %s; the data may have been deleted, or initialized again",
 		units.BytesSize(float64(r.Last.Bytes)), r.LargerID, units.BytesSize(float64(r.LargerBytes)))
@@ -188,6 +191,7 @@ func ineffectiveDrill(v *state.View, s query.BackupSubject) []condition {
 		return nil
 	}
 	c := ofVolume(v, s.Volume, "drill/"+s.Name)
+	c.state = "no drill passed"
 	c.summary = "no restore drill of volume " + c.object.Name + " has passed yet"
 	c.cause = "its backup was read back, but its service did not start on it; one that needs the network or a writable bind mount never can"
 	c.fix = "shoal volume verify --start " + c.object.Name + " # shows why; if it cannot start there, replace verify_start with verify_command"

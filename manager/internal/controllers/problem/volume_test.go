@@ -51,17 +51,17 @@ func volumeScenarios() []scenario {
 			volumespec.Claim{}, func(p *state.PersistentVolume) { p.SetPhase(volumespec.Lost, "its data is missing") }),
 		volumeScenario(scenario{name: "full", kind: notify.DiskFull, check: "volumes", delay: 2 * time.Minute},
 			volumespec.Claim{}, func(p *state.PersistentVolume) { p.Alert = 95 }),
-		volumeScenario(scenario{name: "backup", kind: notify.BackupFailed, check: "backups"},
+		volumeScenario(scenario{name: "backup", state: "backups failing", kind: notify.BackupFailed, check: "backups"},
 			backups, func(p *state.PersistentVolume) { p.Backups.Error = "the upload has made no progress" }),
-		volumeScenario(scenario{name: "empty backup", kind: notify.BackupFailed, check: "backups"},
+		volumeScenario(scenario{name: "empty backup", state: "backup empty", kind: notify.BackupFailed, check: "backups"},
 			backups, func(p *state.PersistentVolume) { p.Backups.Last = volumespec.Backup{ID: "b1", TakenAt: time.Now()} }),
-		volumeScenario(scenario{name: "shrunk backup", kind: notify.BackupFailed, check: "backups", needsLevel4: true},
+		volumeScenario(scenario{name: "shrunk backup", state: "backup shrunk", kind: notify.BackupFailed, check: "backups", needsLevel4: true},
 			backups, func(p *state.PersistentVolume) {
 				p.Backups.Last = volumespec.Backup{ID: "b2", TakenAt: time.Now(), Bytes: 1 << 20}
 				p.Backups.LargerID = "b1"
 				p.Backups.LargerBytes = 1 << 30
 			}),
-		volumeScenario(scenario{name: "drill never passed", kind: notify.BackupFailed, check: "backups", needsLevel4: true},
+		volumeScenario(scenario{name: "drill never passed", state: "no drill passed", kind: notify.BackupFailed, check: "backups", needsLevel4: true},
 			drills, func(p *state.PersistentVolume) { p.Backups.Verified.Check = volumespec.CheckNeverStarted }),
 		volumeScenario(scenario{name: "failover", kind: notify.FailoverImpossible, check: "volumes", delay: 5 * time.Minute},
 			failover, func(p *state.PersistentVolume) { p.FailoverProblem = "it has no standby copy" }),
