@@ -73,6 +73,10 @@ func (c BackupCheck) Text() string {
 	}
 }
 
+// FirstBackupDelay is how long the first scheduled backup of a new volume waits after the start of a task
+// without a health check or probe, which may be a database that is still creating its files.
+const FirstBackupDelay = 2 * time.Minute
+
 // BackupStatus is what a schedule has achieved in its repository.
 type BackupStatus struct {
 	DueAt  time.Time `json:",omitzero"`  // of the next backup; it stays in the past until that exists

@@ -10,7 +10,9 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api"
 	"shoal/api/client"
+	"shoal/api/notify"
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -26,6 +28,8 @@ type backupStatus struct {
 	VerifiedAt time.Time `json:",omitzero"`
 	DueAt      time.Time `json:",omitzero"`
 	Problem    string    `json:",omitempty"`
+	// Pending says what the first scheduled backup waits for, until it exists.
+	Pending string `json:",omitempty"`
 }
 
 // backupRow is a line of `shoal backup ls`.
@@ -40,16 +44,12 @@ func listBackupsCommand(s *command.Shell) *command.Command {
 		Long: "To list all backups of a volume, run 'shoal volume backups VOLUME'.\n" +
 			"Files from 'shoal backup FILE' and the managers' hourly backups on their own disks are not shown.",
 		Flags: f, Max: 0,
-		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
-			volumes, err := api.ListVolumes(ctx, false)
+		Run: s.Connected(func(ctx context.Context, c *client.Client, _ []string) error {
+			facts, err := readBackupFacts(ctx, c)
 			if err != nil {
 				return err
 			}
-			repositories, err := api.ListRepositories(ctx)
-			if err != nil && !errdefs.IsNotFound(err) { // an older cluster stores none
-				return err
-			}
-			all := slices.Concat(stateBackups(repositories), volumeBackups(volumes, repositories))
+			all := slices.Insert(facts.volumeBackups(), 0, facts.stateBackups()...)
 			s.Report(all)
 			table := format.Table{
 				Default: "{{.Name}}\t{{.Repository}}\t{{.Backup}}\t{{.Verified}}\t{{.Message}}",
@@ -58,7 +58,7 @@ func listBackupsCommand(s *command.Shell) *command.Command {
 			if err := format.Write(s.Out, table, form, false, backupRows(all, time.Now())); err != nil {
 				return err
 			}
-			if len(repositories) == 0 {
+			if facts.isAdmin && len(facts.repositories) == 0 {
 				fmt.Fprintln(s.Err, "No repository is stored, so nothing is scheduled; see 'shoal volume repository create --help'.")
 			}
 			return nil
@@ -66,43 +66,117 @@ func listBackupsCommand(s *command.Shell) *command.Command {
 	}
 }
 
+// backupFacts is what the caller may read about backups.
+type backupFacts struct {
+	volumes  []volumespec.Volume
+	claims   []volumespec.ClaimStatus
+	problems []api.Problem
+	// isAdmin means that the caller may read the repositories, which have the backups of the cluster's state.
+	isAdmin      bool
+	repositories []volumespec.RepositoryStatus
+}
+
+func readBackupFacts(ctx context.Context, c *client.Client) (f backupFacts, err error) {
+	if f.volumes, err = c.ListVolumes(ctx, false); err != nil {
+		return f, err
+	}
+	if f.claims, err = c.ListClaims(ctx); err != nil {
+		return f, err
+	}
+	f.problems, err = c.Problems(ctx)
+	if err != nil && !errdefs.IsNotFound(err) { // an older cluster lists none
+		return f, err
+	}
+	f.repositories, err = c.ListRepositories(ctx)
+	f.isAdmin = !errdefs.IsPermissionDenied(err)
+	if !f.isAdmin || errdefs.IsNotFound(err) { // an older cluster stores none
+		return f, nil
+	}
+	return f, err
+}
+
+const firstBackupPending = "first backup pending"
+
 func scheduledBackups(status volumespec.BackupStatus) backupStatus {
 	return backupStatus{TakenAt: status.Last.TakenAt, VerifiedAt: status.Verified.TakenAt, DueAt: status.DueAt}
 }
 
-func stateBackups(repositories []volumespec.RepositoryStatus) (all []backupStatus) {
-	if len(repositories) == 0 {
+func (f backupFacts) stateBackups() (all []backupStatus) {
+	if f.isAdmin && len(f.repositories) == 0 {
 		return []backupStatus{{}}
 	}
-	for _, r := range repositories {
+	for _, r := range f.repositories {
 		b := scheduledBackups(r.Backups)
 		b.Repository = r.Name
 		b.Problem = problemOf(r, "repository "+r.Name)
+		if b.TakenAt.IsZero() && !b.DueAt.IsZero() {
+			b.Pending = firstBackupPending
+		}
 		all = append(all, b)
 	}
 	return all
 }
 
-func volumeBackups(volumes []volumespec.Volume, repositories []volumespec.RepositoryStatus) (all []backupStatus) {
-	for _, v := range volumes {
+func (f backupFacts) volumeBackups() []backupStatus {
+	repositoryOf := map[string]string{}
+	for _, c := range f.claims {
+		if c.Backup != nil {
+			repositoryOf[c.Name] = c.Backup.To
+		}
+	}
+	all := []backupStatus{}
+	for _, v := range f.volumes {
 		var b backupStatus
 		if v.Backups != nil {
 			b = scheduledBackups(*v.Backups)
+			b.Pending = pendingBackup(v)
 		}
 		b.Volume = v.Ref
 		if v.BackupAt.After(b.TakenAt) {
 			b.TakenAt = v.BackupAt
 		}
-		for _, r := range repositories {
-			if v.Claimed && slices.Contains(r.Claims, v.Name) {
-				b.Repository = r.Name
-				b.Problem = problemOf(r, "volume "+strings.TrimSuffix(v.Name+"."+v.Replica, "."))
-			}
+		if v.Claimed {
+			b.Repository = repositoryOf[v.Name]
+			b.Problem = f.volumeProblem(v)
 		}
 		all = append(all, b)
 	}
 	slices.SortFunc(all, func(a, b backupStatus) int { return natural.Compare(a.Volume, b.Volume) })
 	return all
+}
+
+// pendingBackup says what the first backup of a volume with a schedule waits for, or returns "" once it exists.
+func pendingBackup(v volumespec.Volume) string {
+	switch {
+	case v.Backups.Last.ID != "":
+		return ""
+	case v.Message != "":
+		return firstBackupPending + ": " + v.Message
+	case len(v.Services) == 0:
+		return firstBackupPending
+	}
+	return fmt.Sprintf("%s: waits for its tasks to start, and %.0f minutes more if they have no health check",
+		firstBackupPending, volumespec.FirstBackupDelay.Minutes())
+}
+
+func (f backupFacts) volumeProblem(v volumespec.Volume) string {
+	for _, r := range f.repositories {
+		if message := problemOf(r, "volume "+strings.TrimSuffix(v.Name+"."+v.Replica, ".")); message != "" {
+			return message
+		}
+	}
+	for _, p := range f.problems {
+		if p.Kind == notify.BackupFailed && p.Object.ID == v.ID {
+			return strings.TrimSuffix(p.Summary+": "+p.Cause, ": ")
+		}
+	}
+	if v.Backups == nil {
+		return ""
+	}
+	if last := v.Backups.Last; last.ID != "" && last.Bytes == 0 { // a problem only while the volume is in use
+		return "the last backup is empty"
+	}
+	return ""
 }
 
 func problemOf(r volumespec.RepositoryStatus, object string) string {
@@ -121,8 +195,9 @@ func backupRows(all []backupStatus, now time.Time) (rows []backupRow) {
 		return format.Ago(at, now)
 	}
 	for _, b := range all {
-		row := backupRow{Name: cmp.Or(b.Volume, "(cluster state)"), Repository: b.Repository, Backup: age(b.TakenAt), Verified: age(b.VerifiedAt), Message: b.Problem}
-		if b.Problem == "" && b.DueAt.IsZero() {
+		row := backupRow{Name: cmp.Or(b.Volume, "(cluster state)"), Repository: b.Repository, Backup: age(b.TakenAt), Verified: age(b.VerifiedAt)}
+		row.Message = cmp.Or(b.Problem, b.Pending)
+		if row.Message == "" && b.DueAt.IsZero() {
 			row.Message = "not scheduled"
 		}
 		rows = append(rows, row)

@@ -22,7 +22,7 @@ const (
 )
 
 // initializationTime is how long a database is given to create its files, if no check tells when it has.
-const initializationTime = 2 * time.Minute
+const initializationTime = volumespec.FirstBackupDelay
 
 // RunRepositories backs up the cluster's state and applies retention until ctx ends.
 func (c *Controller) RunRepositories(ctx context.Context) error {
