@@ -4,15 +4,19 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/containerd/errdefs"
 
 	"shoal/api/client"
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/progress"
+	"shoal/internal/spelling"
 )
 
 const onlyUsage = "Do not restore the other volumes that were captured with it"
@@ -148,6 +152,9 @@ func listBackups(s *command.Shell) *command.Command {
 					s.Warn([]string{"backup " + b.ID + ` is unreadable; examine the repository with "restic check"`})
 				}
 			}
+			if hint := unknownNameHint(ctx, api, strings.Join(args, ""), backups); hint != "" {
+				fmt.Fprintln(s.Err, hint)
+			}
 			filter := l.Filter.Value()
 			backups = slices.DeleteFunc(backups, func(b volumespec.Backup) bool {
 				isOfAnother := len(args) > 0 && !isNamed(b, args[0])
@@ -157,6 +164,47 @@ func listBackups(s *command.Shell) *command.Command {
 			return format.Write(s.Out, format.Backups(), l.Format, l.Quiet, format.BackupRows(backups, !l.NoTrunc && !l.Quiet, time.Now()))
 		}),
 	}
+}
+
+// unknownNameHint returns "" unless name is neither a volume, nor a claim, nor in one of the backups.
+func unknownNameHint(ctx context.Context, api *client.Client, name string, backups []volumespec.Backup) string {
+	if name == "" || slices.ContainsFunc(backups, func(b volumespec.Backup) bool { return isNamed(b, name) }) {
+		return ""
+	}
+	if _, err := api.InspectVolume(ctx, name); !errdefs.IsNotFound(err) {
+		return ""
+	}
+	if _, err := api.InspectClaim(ctx, name); !errdefs.IsNotFound(err) {
+		return ""
+	}
+	var names []string
+	volumes, _ := api.ListVolumes(ctx, false) // only for suggestions
+	for _, v := range volumes {
+		names = append(names, v.Name)
+	}
+	for _, b := range backups {
+		names = append(names, b.Volume)
+	}
+	hint := fmt.Sprintf("No volume is named %q, and the repository has no backup of that name.", name)
+	if meant := similarVolumes(name, names); len(meant) > 0 {
+		return hint + " Did you mean " + strings.Join(meant, " or ") + "?"
+	}
+	return hint + " See 'shoal volume ls'."
+}
+
+// similarVolumes returns the volumes of a stack called name, those that a compose file calls name, or else likely typos.
+func similarVolumes(name string, names []string) (meant []string) {
+	const maxSuggestions = 5
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	for _, candidate := range names {
+		if strings.HasPrefix(candidate, name+"_") || strings.HasSuffix(candidate, "_"+name) {
+			meant = append(meant, candidate)
+		}
+	}
+	if len(meant) == 0 {
+		meant = spelling.Closest(name, names)
+	}
+	return meant[:min(len(meant), maxSuggestions)]
 }
 
 // isNamed reports whether b is of a volume, or of one of its replicas or copies.
