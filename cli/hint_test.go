@@ -13,6 +13,7 @@ func TestSwarmErrorsSuggestShoalCommands(t *testing.T) {
 		{`Please use "docker swarm unlock" to unlock it.`, "'shoal unlock'"},
 		{`Use the "docker info" command to see the current swarm status of your node`, "2377/tcp"},
 		{"The swarm does not have a leader.", "'shoal status'"},
+		{"node n1 is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal", "'shoal node demote NODE'"},
 		{"another error", ""},
 	} {
 		f := newFakeServer(t)

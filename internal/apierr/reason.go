@@ -22,6 +22,7 @@ const (
 	NoAddress        Reason = "could not find the system's IP address"
 	BadCertificate   Reason = "tls: bad certificate"
 	RefusedLogin     Reason = "the registry refused the login"
+	StillManager     Reason = "It must be demoted to worker before removal"
 	unknownField     Reason = `json: unknown field "`
 )
 
@@ -29,6 +30,7 @@ const (
 func ReasonOf(err error) Reason {
 	reasons := []Reason{
 		StaleVersion, NotInCluster, AlreadyInCluster, Locked, JoinPending, NoLeader, AmbiguousAddress, NoAddress, BadCertificate, RefusedLogin,
+		StillManager,
 	}
 	for _, r := range reasons {
 		if err != nil && strings.Contains(err.Error(), string(r)) {

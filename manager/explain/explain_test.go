@@ -80,6 +80,22 @@ func TestWhyNamesTheRepositoryThatHasABackup(t *testing.T) {
 	wantWhy(t, schedule(store), "db", "volume restore on-n2 --repo newer", "!--repo URL")
 }
 
+func TestWhyOffersRestoreLostWithTheCommandsThatItNeeds(t *testing.T) {
+	store := database("n1")
+	p := *store.View().PersistentVolume("on-n1")
+	p.Backups.Series = "s"
+	p.BackupAt = time.Now()
+	store.Put(&p, statetest.Node("n1", statetest.Drained))
+	wantWhy(t, schedule(store), "db", "!restore-lost")
+	store.Put(statetest.Node("n1", statetest.Down, func(n *state.Node) {
+		n.Description.Hostname = "h3"
+		n.Spec.Role = swarm.NodeRoleManager
+	}))
+	wantWhy(t, schedule(store), "db", "shoal node demote h3 && shoal node rm h3 && shoal volume restore-lost #")
+	store.Apply(state.Delete(state.KindNode, "n1"))
+	wantWhy(t, schedule(store), "db", "\nshoal volume restore-lost #")
+}
+
 func TestWhyBlamesSpaceOnlyIfAVolumeDoesNotFit(t *testing.T) {
 	store := database("n1")
 	store.Apply(state.Delete(state.KindPersistentVolume, "on-n1"))

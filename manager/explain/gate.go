@@ -41,7 +41,7 @@ func explainDownOrdinal(v *state.View, t *state.Task, n *state.Node, why *findin
 		t.Slot-1, query.HostnameOf(v, n.ID))
 	why.fix(reviveText(v, n))
 	if rejoined(v, n) == nil {
-		why.fix(removeCommand(v, n) + " # only after making sure that the host is switched off")
+		why.fix(query.NodeRemovalCommand(v, n) + " # only after making sure that the host is switched off")
 	}
 }
 

@@ -40,24 +40,7 @@ func reviveText(v *state.View, n *state.Node) string {
 	host := query.HostnameOf(v, n.ID)
 	if again := rejoined(v, n); again != nil {
 		return fmt.Sprintf("host %s has joined again as node %s; if it is the same machine, remove the old node: %s",
-			host, again.ID, removeCommand(v, n))
+			host, again.ID, query.NodeRemovalCommand(v, n))
 	}
 	return "bring node " + host + " back online: check its shoal daemon, Docker Engine and network"
-}
-
-func removeCommand(v *state.View, n *state.Node) string {
-	ref := nodeRef(v, n.ID)
-	if n.Spec.Role == swarm.NodeRoleManager {
-		return "shoal node demote " + ref + " && shoal node rm " + ref
-	}
-	return "shoal node rm " + ref
-}
-
-// nodeRef names a node in a command: by its hostname, or by its ID if that is ambiguous.
-func nodeRef(v *state.View, id string) string {
-	host := query.HostnameOf(v, id)
-	if _, err := query.FindNode(v, host); err != nil {
-		return id
-	}
-	return host
 }

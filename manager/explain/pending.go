@@ -164,14 +164,14 @@ type wording struct {
 func adviceText(v *state.View, t *state.Task, a scheduler.Advice) string {
 	var w wording
 	for _, s := range a.Steps {
-		w.add(v, t, s, nodeRef(v, a.NodeID))
+		w.add(v, t, s, query.NodeRef(v, a.NodeID))
 	}
 	if a.Nodes > 1 {
 		w.notes = append(w.notes, fmt.Sprintf("makes %d nodes eligible", a.Nodes))
 	}
 	all := w.commands
 	if len(w.node) > 0 {
-		all = append(all, "shoal node update "+strings.Join(w.node, " ")+" "+nodeRef(v, a.NodeID))
+		all = append(all, "shoal node update "+strings.Join(w.node, " ")+" "+query.NodeRef(v, a.NodeID))
 	}
 	if len(w.service) > 0 {
 		all = append(all, "shoal service update "+strings.Join(w.service, " ")+" "+serviceName(v, t.ServiceID))

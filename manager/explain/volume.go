@@ -103,7 +103,7 @@ func explainSplit(v *state.View, pair []*state.PersistentVolume, why *finding) {
 		if v.Node(stays.Location.NodeID).Spec.Availability != swarm.NodeAvailabilityActive {
 			moved, stays = stays, moved
 		}
-		why.fix("shoal volume move " + query.VolumeRef(v, moved) + " --to " + nodeRef(v, stays.Location.NodeID))
+		why.fix("shoal volume move " + query.VolumeRef(v, moved) + " --to " + query.NodeRef(v, stays.Location.NodeID))
 		return
 	}
 	if n := v.Node(pair[i].Location.NodeID); n != nil {
@@ -229,7 +229,7 @@ func waysWithoutData(v *state.View, p *state.PersistentVolume, why *finding) {
 		earlierCopies(v, p, why)
 	}
 	if p.Backups.Series != "" {
-		why.fix("shoal volume restore-lost # from scheduled backups, once the lost nodes are removed")
+		why.fix(restoreLostFix(v, p))
 	}
 	if repository := repositoryOf(v, p); repository != "" {
 		why.fix("shoal volume restore " + ref + " --repo " + repository + " # from its newest backup")
@@ -241,6 +241,19 @@ func waysWithoutData(v *state.View, p *state.PersistentVolume, why *finding) {
 		empty += ", which goes to the trash"
 	}
 	why.fix(empty)
+}
+
+// restoreLostFix returns the commands with which restore-lost restores a volume, or "" if it would not.
+func restoreLostFix(v *state.View, p *state.PersistentVolume) string {
+	n := v.Node(p.Location.NodeID)
+	switch {
+	case p.Phase == volumespec.Lost || n == nil:
+		return "shoal volume restore-lost # from scheduled backups"
+	case !binding.Down(n) || p.BackupAt.IsZero():
+		return ""
+	}
+	return query.NodeRemovalCommand(v, n) + " && shoal volume restore-lost # from scheduled backups; only if node " +
+		binding.Hostname(v, p) + " is lost for good"
 }
 
 // repositoryOf returns the stored repository with the newest known backup of a volume, or else that of its schedule, or "".

@@ -249,12 +249,41 @@ func (pl *Planner) nodeOfGroup(p *state.PersistentVolume) string {
 	return ""
 }
 
+// isStranded reports whether a volume would be lost if its node, which is down, were removed.
+func isStranded(v *state.View, p *state.PersistentVolume) bool {
+	isOnDownNode := p.Location.ID != "" && p.Location.Driver.Local() && down(v, p.Location.NodeID)
+	return isOnDownNode && p.Live() && !id.Valid(p.Replica) && !isLost(v, p)
+}
+
+// strandedVolumes warns of the volumes that RestoreLost leaves because their node is only down.
+func strandedVolumes(v *state.View) string {
+	var warnings strings.Builder
+	refsByNode := map[string][]string{}
+	for p := range v.PersistentVolumes("") {
+		switch {
+		case !isStranded(v, p):
+		case !p.BackupAt.IsZero():
+			refsByNode[p.Location.NodeID] = append(refsByNode[p.Location.NodeID], query.VolumeRef(v, p))
+		case len(users(v, p)) > 0:
+			fmt.Fprintf(&warnings, "; warning: volume %s has no known backup, and its node %s is down", query.VolumeRef(v, p), binding.Hostname(v, p))
+		}
+	}
+	for n := range v.Nodes() {
+		if refs := refsByNode[n.ID]; len(refs) > 0 {
+			slices.Sort(refs)
+			fmt.Fprintf(&warnings, `; warning: did not restore %s, because node %s is only down; if it is lost for good, run "%s && shoal volume restore-lost"`,
+				strings.Join(refs, ", "), query.HostnameOf(v, n.ID), query.NodeRemovalCommand(v, n))
+		}
+	}
+	return warnings.String()
+}
+
 // awaitRestores fails if a volume that has a backup is still lost when all restores have ended.
 func (c *Controller) awaitRestores(ctx context.Context, warnings string) (r volumerpc.Result, _ error) {
 	restores := func(op *state.VolumeOperation) bool { return op.Type == typeRestore }
 	c.await(ctx, time.Time{}, func(v *state.View) bool { return !slices.ContainsFunc((&Planner{v: v}).inProgress(), restores) })
 	v := c.config.Store.View()
-	r.Note = "backup schedules are active" + warnings
+	r.Note = "backup schedules are active" + warnings + strandedVolumes(v)
 	for p := range v.PersistentVolumes("") {
 		if !isLost(v, p) {
 			continue

@@ -18,6 +18,7 @@ import (
 	"shoal/manager/control"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
 )
 
 func TestScheduledBackupsKeepTheVerifiedAndTheManualOnes(t *testing.T) {
@@ -359,6 +360,19 @@ func TestRebuildRefusesABackupThatFailedVerification(t *testing.T) {
 		w.Apply(append(PlanRebuild(w.View()), state.Delete(state.KindNode, "a"))...)
 		wantError(t, w.restoreLost().Error, "is still lost")
 		wantError(t, w.controller().List(w.View()), "failed verification")
+	})
+}
+
+func TestRestoreLostNamesTheVolumesOfANodeThatIsOnlyDown(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.addVolume("db", hourlyBackups)
+		elapse(10 * time.Minute)
+		n := *w.View().Node("a")
+		statetest.Down(&n)
+		w.Put(&n)
+		result := w.restoreLost().Result
+		wantError(t, result, "did not restore db, because node")
+		wantError(t, result, "shoal node rm "+n.Description.Hostname+" && shoal volume restore-lost")
 	})
 }
 
