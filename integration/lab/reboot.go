@@ -2,6 +2,7 @@ package lab
 
 import (
 	"context"
+	"os"
 	"path/filepath"
 )
 
@@ -15,9 +16,17 @@ const resumeSystem = `mkdir -p /run/sshd ` + SSHHome + `
 
 // KeepSystem puts the host's changes to /etc, /usr and /var on its disk, for [System.BootAgain]. Call it before the first change.
 func (h *Host) KeepSystem(ctx context.Context) error {
-	_, err := h.Run(ctx, "sh", "-euc", mountSystem, "sh", filepath.Join(h.Dir, "system"))
+	_, err := h.Run(ctx, "sh", "-euc", mountSystem, "sh", h.systemDir())
 	return err
 }
+
+// KeepsSystem reports whether [Host.KeepSystem] has been called, by any process.
+func (h *Host) KeepsSystem() bool {
+	_, err := os.Stat(h.systemDir())
+	return err == nil
+}
+
+func (h *Host) systemDir() string { return filepath.Join(h.Dir, "system") }
 
 // BootAgain follows PowerOff. It starts ufw if that is enabled, systemd with the enabled units, and sshd.
 func (s System) BootAgain(ctx context.Context, sshPort int) error {

@@ -37,9 +37,9 @@ func onHost(ctx context.Context, l *lab.Lab, name string, args []string, w io.Wr
 	case "off":
 		return h.PowerOff()
 	case "on":
-		return h.PowerOn(ctx)
+		return powerOn(ctx, h)
 	case "restart":
-		return h.Restart(ctx)
+		return restart(ctx, h)
 	case "delay":
 		return delay(ctx, h, rest)
 	case "cut-between", "cut-one-way":
@@ -52,6 +52,24 @@ func onHost(ctx context.Context, l *lab.Lab, name string, args []string, w io.Wr
 	default:
 		return fmt.Errorf("unknown command %q; shoallab -h lists them", name)
 	}
+}
+
+// powerOn also boots systemd and sshd on a server of "-form ssh".
+func powerOn(ctx context.Context, h *lab.Host) error {
+	if h.KeepsSystem() {
+		return lab.System{Host: h}.BootAgain(ctx, sshPort)
+	}
+	return h.PowerOn(ctx)
+}
+
+func restart(ctx context.Context, h *lab.Host) error {
+	if !h.KeepsSystem() {
+		return h.Restart(ctx)
+	}
+	if err := h.PowerOff(); err != nil {
+		return err
+	}
+	return powerOn(ctx, h)
 }
 
 func host(l *lab.Lab, name string) (*lab.Host, error) {

@@ -37,7 +37,8 @@ const usage = `usage: shoallab [-dir DIR] COMMAND
   freeze HOST | thaw HOST
                          suspend or resume its containers, daemon and engine
   off HOST | on HOST | restart HOST
-                         power; after "on", start the engine and the daemon
+                         power; after "on", start the engine and the daemon,
+                         which systemd does with -form ssh
 `
 
 func main() {

@@ -11,6 +11,8 @@ import (
 	"shoal/integration/lab"
 )
 
+const sshPort = 22
+
 // upWithSSH builds a lab for `shoal cluster create`. Its firewalls and masquerading routers admit only SSH.
 func upWithSSH(ctx context.Context, config lab.Config, w io.Writer) error {
 	firewall := config.PerHost[0].Firewall
@@ -19,7 +21,7 @@ func upWithSSH(ctx context.Context, config lab.Config, w io.Writer) error {
 			return errors.New("-form ssh runs only the installed engine: leave out -engine")
 		}
 		config.PerHost[i].Firewall = ""
-		config.PerHost[i].ForwardedPorts = []int{22}
+		config.PerHost[i].ForwardedPorts = []int{sshPort}
 	}
 	config.NoEngines = true
 	l, err := lab.New(ctx, config)
@@ -43,6 +45,9 @@ func prepareLogins(ctx context.Context, l *lab.Lab, firewall lab.Firewall, w io.
 	var boots errgroup.Group
 	for _, h := range hosts[:len(hosts)-1] {
 		boots.Go(func() error {
+			if err := h.KeepSystem(ctx); err != nil {
+				return err
+			}
 			if firewall != "" {
 				if err := h.EnableFirewallWith(ctx, firewall, "22/tcp"); err != nil {
 					return err
@@ -52,7 +57,7 @@ func prepareLogins(ctx context.Context, l *lab.Lab, firewall lab.Firewall, w io.
 			if err != nil {
 				return err
 			}
-			return system.StartSSH(ctx, key, 22)
+			return system.StartSSH(ctx, key, sshPort)
 		})
 	}
 	if err := boots.Wait(); err != nil {
