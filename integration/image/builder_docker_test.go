@@ -62,6 +62,7 @@ func TestBuilders(t *testing.T) {
 		{"DeployerWithoutDocker", s.deployWithoutDocker},
 		{"NewBaseImage", s.patchBase},
 		{"OneMessage", s.countMessages},
+		{"CrashingCommit", s.crashAndRevert},
 		{"BuilderLost", s.loseBuilder},
 	} {
 		if !t.Run(step.name, step.run) {
@@ -140,6 +141,18 @@ func (s *builderSite) addSource(t *testing.T) {
 	for _, service := range []string{"shop_web", "shop_api"} {
 		s.admin.Expect(t, `shoal service inspect -f '{{index .Spec.Labels "shoal.build.bases"}}' `+service, 0, s.Repo+":base@sha256:")
 	}
+}
+
+// crashAndRevert checks that the advice for a built image mentions no registry.
+func (s *builderSite) crashAndRevert(t *testing.T) {
+	s.repo.Push(t, "crash", `echo 'ENTRYPOINT ["false"]' >>web/Dockerfile`)
+	advice := s.admin.Expect(t, "shoal git sync shop", 1, "automatic rollback to revision")
+	harness.AwaitOutput(t, s.Host(1), "status shop", "then push a correction")
+	advice += s.admin.Expect(t, "shoal git ls 2>&1 && shoal status shop", 0)
+	if strings.Contains(advice, "when a registry has") || strings.Contains(advice, "missing image") {
+		t.Errorf("the advice is about a missing image:\n%s", advice)
+	}
+	s.sync(t, "sed -i /ENTRYPOINT/d web/Dockerfile")
 }
 
 func (s *builderSite) buildOnlyChanges(t *testing.T) {

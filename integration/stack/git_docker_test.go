@@ -208,7 +208,7 @@ func (s *gitSite) breakAndRepair() {
 }
 
 func (s *gitSite) rollBackByHand() {
-	s.admin.Expect(s.t, "shoal stack rollback shop", 0)
+	s.admin.Expect(s.t, "shoal stack rollback shop", 0, "the next commit that changes its files overwrites this change")
 	s.push("unrelated", "echo again >README", "deployed")
 	s.admin.Expect(s.t, "shoal git update --branch mian shop", 1, "has no branch mian", "its former settings")
 	s.admin.Expect(s.t, "shoal git update --grant host:shop.test shop && shoal git inspect --pretty shop", 0, "host:shop.test", "(default)", "Last poll")

@@ -219,6 +219,9 @@ func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, on
 		}
 		p.Attribute(audit.Author(r), strings.ToValidUTF8(message, "\uFFFD"))
 		p.Out.Warnings = append(p.Out.Warnings, release.StackWarnings(v, r.PathValue("name"))...)
+		if p.Out.Changed {
+			p.Out.Warnings = append(p.Out.Warnings, gitsource.StackWarnings(v, r.PathValue("name"), authz.CallerOf(r.Context()).Credential)...)
+		}
 		changes, err := withAcceptance(v, r, p.Changes, p.Out.Revision)
 		if err != nil {
 			return nil, outcome{}, err

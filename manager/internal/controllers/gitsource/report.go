@@ -127,13 +127,16 @@ func PlanAcceptance(v *state.View, stack, credentialID string, revision uint64, 
 }
 
 // missingImages returns the new images for which no registry has given a digest. The nodes may have them nevertheless.
+// An image that the deploy has built is not expected from a registry.
 func missingImages(v *state.View, services []stackspec.Service) (images []string) {
 	for _, wanted := range services {
 		image := query.Deref(wanted.TaskTemplate.ContainerSpec).Image
 		live := v.ServiceByName(wanted.Name)
 		isUnchanged := live != nil && query.Deref(live.Spec.TaskTemplate.ContainerSpec).Image == image
 		hasRun := isUnchanged && query.ServiceStatus(v, live).RunningTasks > 0
-		if !hasRun && !strings.Contains(image, "@") && !slices.Contains(images, image) {
+		isBuilt := query.Deref(wanted.Run).ImageID != ""
+		isAvailable := hasRun || isBuilt || strings.Contains(image, "@")
+		if !isAvailable && !slices.Contains(images, image) {
 			images = append(images, image)
 		}
 	}

@@ -100,7 +100,22 @@ func Present(v *state.View, s *state.GitSource) gitspec.Source {
 // awaitsImage reports whether the last commit has failed, and is deployed again when one of its images arrives.
 func awaitsImage(v *state.View, s *state.GitSource) bool {
 	d := s.Status.Deploy
-	return d.Outcome == gitspec.Failed && len(d.MissingImages) > 0 && laterRevision(v, s) == 0
+	isSuperseded := s.Status.Failure.Commit.Hash != "" || laterRevision(v, s) != 0
+	return d.Outcome == gitspec.Failed && len(d.MissingImages) > 0 && !isSuperseded
+}
+
+// StackWarnings tells a caller who changes the stack of a source, and is not its task, how long the change lasts.
+func StackWarnings(v *state.View, stack, credentialID string) []string {
+	s := v.GitSource(stack)
+	if s == nil || s.DryRun || s.CredentialID == credentialID {
+		return nil
+	}
+	if pauseOf(v, s) != "" {
+		return []string{fmt.Sprintf(
+			`stack %s has a paused Git source: after "shoal git resume %[1]s", a commit that changes its files overwrites this change`, stack)}
+	}
+	return []string{fmt.Sprintf(
+		`stack %s follows a Git source: the next commit that changes its files overwrites this change; to keep it, run "shoal git pause %[1]s"`, stack)}
 }
 
 // Summarize is Present for lists. It adds the changes by hand, and reports a task that does not run.

@@ -11,6 +11,7 @@ import (
 
 	"shoal/api/access"
 	"shoal/api/gitspec"
+	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/internal/pki"
 	"shoal/raftstore/state"
@@ -94,5 +95,44 @@ func TestALateImageDoesNotUndoADeployByHand(t *testing.T) {
 	s.Put(&state.StackRevision{Stack: "shop", Number: 2, Author: "a user"})
 	if images := Present(s.View(), s.source()).Deploy.MissingImages; len(images) > 0 {
 		t.Errorf("after a deploy by hand, it waits for %v", images)
+	}
+}
+
+func TestWhenAFailedCommitAwaitsNoImage(t *testing.T) {
+	refusal := gitspec.Report{Failure: gitspec.Failure{Commit: gitspec.Commit{Hash: strings.Repeat("f", 40)}, Error: "invalid"}}
+	for name, c := range map[string]struct {
+		run       *runspec.Spec
+		isRefused bool
+	}{
+		"the image was built":        {run: &runspec.Spec{ImageID: "sha256:1"}},
+		"a newer commit was refused": {isRefused: true},
+	} {
+		s := newSite(t)
+		web := stackspec.Service{Run: c.run}
+		web.TaskTemplate.ContainerSpec = &swarm.ContainerSpec{Image: "web:2"}
+		s.accept(web)
+		s.Put(&state.Stack{Name: "shop", Revision: 1, Phase: stackspec.Failed})
+		s.reconcile(time.Now())
+		if c.isRefused {
+			refusal.Sync = s.source().Status.SyncsRequested
+			s.apply(PlanReport(s.View(), "shop", s.token, refusal, time.Now()))
+		}
+		if d := Present(s.View(), s.source()).Deploy; d.Outcome != gitspec.Failed || len(d.MissingImages) > 0 {
+			t.Errorf("%s: %+v", name, d)
+		}
+	}
+}
+
+func TestAChangeByHandGetsAWarning(t *testing.T) {
+	s := newSite(t)
+	if got := slices.Concat(StackWarnings(s.View(), "shop", s.token), StackWarnings(s.View(), "other", "")); len(got) > 0 {
+		t.Errorf("for the source's task, or another stack: %q", got)
+	}
+	if got := StackWarnings(s.View(), "shop", ""); len(got) != 1 || !strings.Contains(got[0], "shoal git pause shop") {
+		t.Errorf("for a user: %q", got)
+	}
+	s.apply(PlanPause(s.View(), "shop"))
+	if got := StackWarnings(s.View(), "shop", ""); len(got) != 1 || !strings.Contains(got[0], "shoal git resume shop") {
+		t.Errorf("while it is paused: %q", got)
 	}
 }

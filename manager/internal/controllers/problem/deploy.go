@@ -35,7 +35,7 @@ func failedDeploys(f facts) (found []condition) {
 			}
 			c.fix = "shoal service failures --logs --stack " + failure.Stack
 			if failedCommit(f.view, failure.Stack, failure.Revision) != "" {
-				c.fix += ` # then push a correction or the missing image, or run "shoal git sync ` + failure.Stack + `"`
+				c.fix += " # then " + commitAdvice(f.view, failure.Stack)
 			} else if f.view.Stack(failure.Stack) != nil && isEmpty(f.view, failure.Stack) {
 				c.fix += ` # then deploy again, or run "shoal stack rm ` + failure.Stack + `"`
 			}

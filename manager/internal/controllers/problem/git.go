@@ -81,6 +81,15 @@ func failedCommit(v *state.View, stack string, revision uint64) string {
 	return ""
 }
 
+// commitAdvice says what deploys a stack again whose commit has failed.
+func commitAdvice(v *state.View, stack string) string {
+	push := "push a correction"
+	if len(gitsource.Present(v, v.GitSource(stack)).Deploy.MissingImages) > 0 {
+		push += " or the missing image"
+	}
+	return push + `, or run "shoal git sync ` + stack + `"`
+}
+
 func deploysLaterCommit(v *state.View, stack string, revision uint64) bool {
 	s := v.GitSource(stack)
 	return s != nil && s.Status.Deploy.Outcome == gitspec.Deploying && s.Status.Deploy.Revision > revision
