@@ -121,7 +121,7 @@ func TestStackLivesAsAWhole(t *testing.T) {
 
 	via.deploy("book", stackspec.Deploy{Spec: guestbook("absent:1", "two"), Atomic: true, Timeout: 10 * time.Minute})
 	s := via.awaitStack("book", stackspec.RolledBack)
-	if !strings.Contains(s.Message, "book_web") || !strings.Contains(s.Message, "rolling back to revision 1") || s.Revision != 3 {
+	if !strings.Contains(s.Message, "book_web") || !strings.Contains(s.Message, "automatic rollback to revision 1") || s.Revision != 3 {
 		t.Errorf("after a deploy that failed: revision %d, %s", s.Revision, s.Message)
 	}
 	c.converged(via, "book_db", 1)

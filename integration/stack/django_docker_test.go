@@ -29,7 +29,7 @@ func django(t *testing.T, s *harness.Site) {
 
 	end := s.StartLoad(t, 10)
 	ci("mv 0002_text.py notes/migrations && echo 'import missing' >>notes/wsgi.py && "+deploy+"-m 'add text'", 1,
-		"has failed: service notes_web", "rolling back to revision 1", "the stack was rolled back")
+		"has failed: service notes_web", "automatic rollback to revision 1", "the stack was rolled back")
 	// Each run of the migration has added a row, and the second one a column.
 	ci(`echo 'select count(*), count(text) from notes_note' | ci run -i -e PGPASSWORD=hunter2 notes_db psql -At -h db -U postgres`, 0, "2|0")
 	ci("ci run notes_web python3 -m django showmigrations", 0, "[X] 0001_initial")

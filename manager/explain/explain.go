@@ -160,6 +160,7 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 		why.Cause = "the service is scaled to 0"
 	default:
 		why.Cause = "all tasks are running"
+		explainDeployWait(v, s, now, &why)
 		explainPortConflicts(v, s.ID, &why)
 		explainLostVolume(v, s, &why)
 		explainBalance(v, s, now, &why)

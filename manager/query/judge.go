@@ -178,7 +178,7 @@ func UpdateFailed(s *state.Service) string {
 	}
 	switch u.State {
 	case swarm.UpdateStatePaused:
-		return "its update is paused: " + u.Message
+		return "its update was paused" + update.PauseCause(u) // a stack keeps this text after its rollback
 	case swarm.UpdateStateRollbackPaused:
 		return "its rollback is paused: " + u.Message
 	case swarm.UpdateStateRollbackStarted, swarm.UpdateStateRollbackCompleted:

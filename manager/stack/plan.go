@@ -128,7 +128,8 @@ func goBack(v *state.View, s *state.Stack, why string, now time.Time, restore Re
 		next := &state.Stack{Name: s.Name, Phase: stackspec.RollingBack, Since: now, Message: why + "; no previous revision exists, so the stack is removed"}
 		return outcome{changes: append(changes, state.Put(next)), phase: next.Phase, news: next.Message}
 	}
-	message := fmt.Sprintf("%s; rolling back to revision %d", why, s.Fallback)
+	// The message outlasts the rollback, in the stack's status and in its problem, so it has no tense.
+	message := fmt.Sprintf("%s; automatic rollback to revision %d", why, s.Fallback)
 	back, err := restore(v, s.Name, s.Fallback, message, now)
 	if err != nil {
 		return settle(v, s, stackspec.Failed, stackspec.Failed, fmt.Sprintf("%s; cannot roll back to revision %d: %v", why, s.Fallback, err))

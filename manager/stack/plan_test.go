@@ -102,7 +102,7 @@ func TestPlanSaysWhatBecameOfADeploy(t *testing.T) {
 func TestPlanBringsAnAtomicDeployBack(t *testing.T) {
 	store := app(state.Stack{Revision: 2, Phase: stackspec.Deploying, Atomic: true, Fallback: 1}, crashing)
 	got := plan(store.View(), "app", time.Now(), func(_ *state.View, name string, to uint64, why string, _ time.Time) ([]state.Change, error) {
-		if name != "app" || to != 1 || !strings.Contains(why, "service app_web: its tasks keep failing: exit 1; rolling back to revision 1") {
+		if name != "app" || to != 1 || !strings.Contains(why, "service app_web: its tasks keep failing: exit 1; automatic rollback to revision 1") {
 			t.Errorf("brings revision %d of %s back: %s", to, name, why)
 		}
 		return []state.Change{state.Put(&state.Stack{Name: name, Revision: 3, Phase: stackspec.RollingBack})}, nil

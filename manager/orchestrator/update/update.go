@@ -347,6 +347,14 @@ func finish(s *state.Service, p progress, now time.Time) Step {
 	return Step{Status: &status}
 }
 
+// PauseCause returns the message of a paused update in a form that can follow "was paused".
+func PauseCause(status *swarm.UpdateStatus) string {
+	if cause, hasPrefix := strings.CutPrefix(status.Message, "update paused"); hasPrefix {
+		return cause
+	}
+	return ": " + status.Message
+}
+
 func fail(s *state.Service, failed *state.Task, action string) Step {
 	cause := failureCause + describeFailed(failed)
 	status := *s.UpdateStatus
