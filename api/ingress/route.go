@@ -258,3 +258,11 @@ func Wildcard(host string) string {
 	}
 	return ""
 }
+
+// Duplicates reports whether two routes match the same requests, and neither weights nor priorities decide between them.
+func (r Route) Duplicates(other Route) bool {
+	isRanked := r.Priority != 0 && other.Priority != 0 && r.Priority != other.Priority
+	isWeighted := r.Weight != 0 && other.Weight != 0
+	isSameMatch := r.Host == other.Host && r.Path == other.Path && r.Match() == other.Match()
+	return isSameMatch && !isWeighted && !isRanked
+}

@@ -2,12 +2,14 @@ package compose
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"shoal/cli/build"
+	"shoal/internal/imagebuild"
 )
 
 func (c *converter) build(p path, key, name string, s types.ServiceConfig) {
@@ -46,6 +48,21 @@ func (c *converter) build(p path, key, name string, s types.ServiceConfig) {
 		out.Platform = b.Platforms[0]
 	}
 	c.builds = append(c.builds, out)
+}
+
+// CheckBuilds reports the local contexts and Dockerfiles that are missing. Load does not, because --no-build needs neither.
+func (p *Project) CheckBuilds() error {
+	var problems []error
+	for _, b := range p.Builds {
+		if imagebuild.IsRemote(b.Context) {
+			continue
+		}
+		if _, err := imagebuild.Open(b.Context, b.Dockerfile, b.Inline); err != nil {
+			key := at("services", b.Service, "build")
+			problems = append(problems, errors.New(finding{p.origin.find(key), key, err.Error() + "; only a deploy with --no-build works without it"}.String()))
+		}
+	}
+	return errors.Join(problems...)
 }
 
 // buildSecrets reads the secrets of a build, by the ID that its Dockerfile uses.

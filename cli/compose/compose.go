@@ -101,18 +101,18 @@ func Load(ctx context.Context, o Options) (*Project, error) {
 }
 
 // Check is Load for files that need not name their stack. It returns the warnings even if the files have problems.
-func Check(ctx context.Context, o Options, defaultStack string) (warnings []string, _ error) {
+func Check(ctx context.Context, o Options, defaultStack string) (_ *Project, warnings []string, _ error) {
 	in, err := gather(o)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	s := newScan(in)
 	s.defaultName = defaultStack
 	p, err := in.project(ctx, s, o.Stack)
 	if err != nil {
-		return s.report.warnings(), err
+		return nil, s.report.warnings(), err
 	}
-	return p.Warnings, nil
+	return p, p.Warnings, nil
 }
 
 // project is load for local files, which may come with files of variables.

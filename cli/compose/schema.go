@@ -15,6 +15,7 @@ import (
 
 	"shoal/api/ingress"
 	"shoal/api/runspec"
+	"shoal/cli/compose/internal/keytable"
 	"shoal/cli/internal/extension"
 )
 
@@ -28,6 +29,7 @@ func WriteSchema(to io.Writer) error {
 		return err
 	}
 	addExtensions(root)
+	refuseKeys(root)
 	text, err := json.MarshalIndent(root, "", " ")
 	if err != nil {
 		return err
@@ -116,6 +118,16 @@ func addExtensions(root *extension.Schema) {
 	}
 	for _, k := range extension.Context(new(string)) { // it may be an anchor too
 		root.Properties[k.Name] = &extension.Schema{Description: k.Help}
+	}
+}
+
+// refuseKeys has an editor refuse the top-level keys that a deploy refuses, with the same advice.
+func refuseKeys(root *extension.Schema) {
+	for name, key := range keytable.Root().Below {
+		if key.Rule != nil && key.Rule.Rejected() {
+			advice := "Not supported: " + key.Rule.Note
+			root.Properties[name] = &extension.Schema{Description: advice, Not: &extension.Schema{}, ErrorMessage: advice}
+		}
 	}
 }
 

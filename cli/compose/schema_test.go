@@ -101,6 +101,8 @@ func TestSchemaFindsMistakes(t *testing.T) {
 		{"secrets: {a: {x-generat: true}}", "secrets: {a: {x-generate: true}}"},
 		{"x-route-options: {a: {port: 80}}", "x-route-options: {a: {compress: true}, b: compress}"},
 		{"x-base: &base {imgae: a}\n" + service("<<: *base"), "x-base: &base {image: a}\n" + service("<<: *base")},
+		{"jobs: {}", service("x-schedule: '@daily'")},
+		{"models: {}", "x-models: {}"},
 		{"routes: []", "x-routes: &routes [a.test:80]\nx-context: &context {dockerfile: a}\nx-environment: [A=b]\n" + service("x-route: *routes")},
 	} {
 		if validate(c.wrong) == nil {

@@ -106,19 +106,14 @@ func checkPortsFree(v *state.View, s *state.Service) error {
 }
 
 func checkUnique(v *state.View, s *state.Service, r ingress.Route, earlier []ingress.Route) error {
-	duplicate := func(o ingress.Route) bool {
-		isRanked := o.Priority != 0 && r.Priority != 0 && o.Priority != r.Priority
-		isWeighted := o.Weight != 0 && r.Weight != 0
-		return o.Host == r.Host && o.Path == r.Path && o.Match() == r.Match() && !isWeighted && !isRanked
-	}
 	switch {
-	case slices.ContainsFunc(earlier, duplicate):
+	case slices.ContainsFunc(earlier, r.Duplicates):
 		return errors.New("the service has it twice: remove one")
 	case len(earlier) == ingress.MaxRoutes:
 		return fmt.Errorf("a service has at most %d routes: use a wildcard", ingress.MaxRoutes)
 	}
 	for other := range v.ServicesOfHost(r.Host) {
-		if other.ID != s.ID && slices.ContainsFunc(other.ActiveRoutes, duplicate) {
+		if other.ID != s.ID && slices.ContainsFunc(other.ActiveRoutes, r.Duplicates) {
 			return fmt.Errorf("service %s has it already: use another host or path, give both a weight, "+
 				"or deploy with --prune if that service was renamed", other.Spec.Name)
 		}

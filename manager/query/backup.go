@@ -22,7 +22,7 @@ const (
 
 // BackupTimetable parses a schedule.
 func BackupTimetable(s volumespec.BackupSchedule) (*jobspec.Timetable, error) {
-	return (&jobspec.Policy{Cron: []string{s.Schedule}, TimeZone: s.TimeZone}).Timetable()
+	return s.Timetable()
 }
 
 // BackupSubject is a volume or the cluster's state, with its backups in one repository.

@@ -67,9 +67,12 @@ func runStackConfig(ctx context.Context, s *command.Shell, c configFlags) error 
 }
 
 func checkCompose(ctx context.Context, s *command.Shell, options compose.Options) error {
-	warnings, err := compose.Check(ctx, options, unnamedStack)
+	project, warnings, err := compose.Check(ctx, options, unnamedStack)
 	s.Warn(warnings)
-	return err
+	if err != nil {
+		return err
+	}
+	return errors.Join(project.CheckBuilds(), project.LocateError(checkSpec(project.Name, &project.Spec)))
 }
 
 // checkManifests only warns of a Secret or ConfigMap that the files lack, because the cluster may have it.
@@ -79,5 +82,8 @@ func checkManifests(s *command.Shell, c configFlags, files []kube.File) error {
 	}
 	result, err := kube.Translate(unnamedStack, files, kube.Options{IgnoreKinds: c.compose.ignoreKinds})
 	s.Warn(result.Warnings)
-	return err
+	if err != nil {
+		return err
+	}
+	return result.LocateError(checkSpec(unnamedStack, &result.Spec))
 }

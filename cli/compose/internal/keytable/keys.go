@@ -59,7 +59,7 @@ func fileRules() []Rule {
 		{"", "include", honoured, "each file uses its own directory and `.env`"},
 		{"include.[]", "path project_directory env_file", honoured, "as in Compose"},
 		{"", "models", refused, "models need Docker Model Runner: run the model as a service"},
-		{"", "jobs", refused, "use a service with `deploy.mode: replicated-job`"},
+		{"", "jobs", refused, "use a service with `x-schedule`, or with `deploy.mode: replicated-job` to run it once"},
 	}
 }
 
