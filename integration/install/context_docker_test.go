@@ -28,8 +28,8 @@ func namedContexts(laptop shell, managerAddr string) {
 	laptop.succeeds("echo 'x-context: production' >>tied.yaml && shoal "+deploy, `Using the cluster at ssh://deploy@manager (context "production")`)
 	laptop.fails("shoal --context readonly "+deploy, "overrides", "viewer")
 	const inProject = "mkdir -p project/src && cp tied.yaml project/compose.yaml && cd project/src && "
-	laptop.succeeds(inProject+"shoal stack restart tied", `x-context selects "production"`)
-	laptop.fails(inProject+"shoal --context readonly stack restart tied", "viewer")
+	laptop.succeeds(inProject+"shoal service scale tied_web=0", `x-context selects "production"`)
+	laptop.fails(inProject+"shoal --context readonly service scale tied_web=0", "viewer")
 	// A login that the user's own sessions can join outlasts the command.
 	laptop.succeeds(`printf 'ControlMaster auto\nControlPath /run/own-login\n' >>/etc/ssh/ssh_config
 		shoal --context production stack ls; ssh -O exit deploy@manager; sed -i /^Control/d /etc/ssh/ssh_config`)
