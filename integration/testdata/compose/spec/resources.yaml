@@ -36,7 +36,6 @@ x-expect:
       cat /sys/fs/cgroup/cpu/cpu.cfs_quota_us: "50000"
       cat /sys/fs/cgroup/cpuset/cpuset.cpus: "0"
       cat /sys/fs/cgroup/memory/memory.limit_in_bytes: "100663296"
-      cat /sys/fs/cgroup/memory/memory.soft_limit_in_bytes: "33554432"
       cat /sys/fs/cgroup/memory/memory.swappiness: "10"
       cat /sys/fs/cgroup/memory/memory.oom_control: oom_kill_disable 1
       cat /sys/fs/cgroup/pids/pids.max: "50"
@@ -46,7 +45,8 @@ x-expect:
       cat /proc/sys/net/ipv4/ip_unprivileged_port_start: "80"
       cat /proc/mounts: "shm /dev/shm tmpfs rw,nosuid,nodev,noexec,relatime,size=8192k"
     files: {/scratch: "0700 0:0"}
-    inspect: {HostConfig.MemorySwap: 134217728, HostConfig.CgroupParent: /shoal-compose}
+    # Newer kernels ignore the soft limit of cgroup v1, so only the engine can confirm it.
+    inspect: {HostConfig.MemoryReservation: 33554432, HostConfig.MemorySwap: 134217728, HostConfig.CgroupParent: /shoal-compose}
   new-words:
     prints:
       cat /sys/fs/cgroup/cpu/cpu.cfs_quota_us: "50000"
