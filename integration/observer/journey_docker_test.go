@@ -122,7 +122,7 @@ func (j *journey) inspect(t *testing.T) {
 	j.run(t, "shoal ls", "shop ", "https://"+shopDomain, "shoal deploy")
 	j.run(t, "shoal status shop", "Stack shop: ", "URL:       https://"+shopDomain, "service shop_web: ")
 	j.run(t, "shoal logs --tail 5 shop", "Booting worker", "shop_db")
-	j.run(t, "cd shop/migrations; shoal logs migrate && shoal ps web && shoal exec db id postgres", "applied 002_price.sql", "shop_web.1", "(postgres)")
+	j.run(t, "cd shop/migrations; shoal logs migrate && shoal ps web && shoal exec db pg_isready", "applied 002_price.sql", "shop_web.1", "accepting connections")
 	j.run(t, "shoal backup ls", "(cluster state)", "shop_uploads")
 	j.run(t, "ssh root@h1 ufw status", "LIMIT") // the user is not locked out
 }
