@@ -222,6 +222,8 @@ func uncloudAdvice(key string) string {
 		return "use x-route and its options"
 	case "x-machines":
 		return "use deploy.placement.constraints, such as node.hostname == NAME"
+	case "x-pre_deploy":
+		return "use a job, and depends_on with condition: service_completed_successfully"
 	}
 	return ""
 }

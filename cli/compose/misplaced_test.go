@@ -24,6 +24,7 @@ func TestIgnoredKeysAndLabelsAreReported(t *testing.T) {
 		{service("x-ports: [a.test:80/https]"), "web.x-ports: uncloud's key is ignored; use x-route"},
 		{service("x-caddy: Caddyfile"), "use x-route"},
 		{service("x-machines: [h1]"), "use deploy.placement.constraints"},
+		{service("x-pre_deploy: {command: [migrate]}"), "use a job, and depends_on"},
 		{top("x-route: a.test:80"), "services.NAME.x-route?"},
 		{top("x-conect: [a]"), `"x-connect"?`},
 		{top("networks: {default: {x-allow: []}}"), "services.NAME.x-allow?"},
