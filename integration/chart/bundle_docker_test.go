@@ -5,6 +5,7 @@ package chart
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,7 +64,9 @@ func TestBundleInstallsOffline(t *testing.T) {
 
 	harness.Shoal(t, first, "app", "install", "db", bundle, set)
 	before := s.Converged(t, first, "db_web", 2)
-	if ids := strings.Fields(harness.Docker(t, s.Host(2), "images", "--quiet", "--filter", "label=role")); len(ids) != 2 {
+	idPerTag := strings.Fields(harness.Docker(t, s.Host(2), "images", "--quiet", "--filter", "label=role"))
+	slices.Sort(idPerTag)
+	if ids := slices.Compact(idPerTag); len(ids) != 2 {
 		t.Errorf("the worker has the images %v, want those of the service and the hook", ids)
 	}
 	harness.Shoal(t, first, "app", "upgrade", "db", bundle, set)
