@@ -34,16 +34,17 @@ func composeFiles(t *testing.T, s *harness.Site) {
 	spec, err := filepath.Glob(filepath.Join(dir, "spec", "*.yaml"))
 	harness.Must(t, err)
 	remove := elsewhere(t, s)
-	_, err = s.Host(1).Docker(t.Context(), "run", "--rm", "--privileged", harness.Image, "/bin/echo")
-	allRights := err == nil
+	_, privilegedErr := s.Host(1).Docker(t.Context(), "run", "--rm", "--privileged", harness.Image, "/bin/echo")
 	var g errgroup.Group
 	g.SetLimit(atOnce)
 	for _, file := range append(files, spec...) {
 		g.Go(func() error {
 			name := strings.TrimSuffix(filepath.Base(file), ".yaml")
 			t.Run(name, func(t *testing.T) {
-				if content, err := os.ReadFile(file); err != nil || !allRights && strings.Contains(string(content), "privileged: true") {
-					t.Skip("this machine cannot run privileged containers", err)
+				content, err := os.ReadFile(file)
+				harness.Must(t, err)
+				if privilegedErr != nil && strings.Contains(string(content), "privileged: true") {
+					t.Skip("this engine cannot run privileged containers here; try ENGINE=newest:", privilegedErr)
 				}
 				composeFile(t, s, file, name)
 			})
