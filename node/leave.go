@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/apierr"
 	"shoal/internal/noderpc"
@@ -19,8 +20,14 @@ import (
 	"shoal/worker"
 )
 
-// purgeTimeout bounds how long a node that leaves stops its containers.
-const purgeTimeout = 5 * time.Minute
+const (
+	// purgeTimeout bounds how long a node that leaves stops its containers.
+	purgeTimeout = 5 * time.Minute
+	// replicationDelay is how long a follower is given to learn of a committed change.
+	replicationDelay = time.Second
+	// demotionTimeout bounds the removal of a manager from Raft, and the renewal of its certificate.
+	demotionTimeout = 10 * time.Second
+)
 
 func (n *Node) handleLeave(_ http.ResponseWriter, r *http.Request) error {
 	force := false
@@ -48,6 +55,7 @@ func (n *Node) leaveLocked(ctx context.Context, force bool) error {
 		return errNotPart
 	}
 	if !force {
+		m.awaitDemotion(ctx)
 		if err := m.whyStay(failure); err != nil {
 			return err
 		}
@@ -118,6 +126,23 @@ func (m *member) tellLeft(ctx context.Context) {
 	m.log.Info("failed to notify a manager before leaving; the node will be marked down after the heartbeat timeout")
 }
 
+// awaitDemotion waits for a demotion in progress, because "node demote" returns before the role has changed.
+func (m *member) awaitDemotion(ctx context.Context) {
+	mgr := m.manager()
+	if mgr == nil {
+		return
+	}
+	waitAtMost := func(limit time.Duration) {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		_ = m.demoted(ctx) // the caller checks the role
+	}
+	waitAtMost(replicationDelay)
+	if self := mgr.View().Node(m.record.Load().NodeID); self != nil && self.Spec.Role == swarm.NodeRoleWorker {
+		waitAtMost(demotionTimeout)
+	}
+}
+
 // whyStay is why this node does not leave without force; nil: it may.
 func (m *member) whyStay(failure error) error {
 	switch mgr := m.manager(); {
@@ -152,13 +177,13 @@ func managerStays(nodeID string, voters, reachable int) error {
 // be done quickly: a manager that is forced to leave leaves anyway.
 func (m *member) stepDown(ctx context.Context) {
 	mgr := m.manager()
-	if mgr == nil {
+	if mgr == nil || m.role() != pki.RoleManager { // a demoted manager takes a moment to stop
 		return
 	}
 	if voters, _ := mgr.Count(); voters <= 1 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, demotionTimeout)
 	defer cancel()
 	if err := mgr.Resign(ctx); err != nil {
 		m.log.Warn("failed to notify the other managers before leaving: run `shoal node demote NODE` and `shoal node rm NODE` on one of them", "error", err)

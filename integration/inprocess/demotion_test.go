@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/integration/harness"
@@ -104,4 +105,24 @@ func TestRolesThatAlternateQuicklyLoseNothing(t *testing.T) {
 	})
 	c.machines[2].stop() // the vote of the other one is needed
 	w.Verify(t, other.api)
+}
+
+// A script leaves as soon as the demotion is accepted, which is before the node has its new certificate.
+func TestAManagerLeavesRightAfterItsDemotion(t *testing.T) {
+	t.Parallel()
+	c := form(t, 3, 0)
+	leader := c.machines[0]
+	follower := c.machines[1]
+	stays := c.machines[2]
+	if err := follower.api.SwarmLeave(t.Context(), false); !errdefs.IsUnavailable(err) {
+		t.Fatalf("leave before the demotion: got %v, want a refusal", err)
+	}
+	for _, m := range []*machine{follower, leader} {
+		harness.Must(t, setRole(t, stays, m.id(), swarm.NodeRoleWorker))
+		if err := m.api.SwarmLeave(t.Context(), false); err != nil {
+			t.Fatalf("leave of %s: %v", m.name, err)
+		}
+	}
+	harness.Create(t, stays.api, harness.Spec("web", 1))
+	c.converged(stays, "web", 1)
 }
