@@ -34,7 +34,7 @@ func (m *Manager) compose() (err error) {
 	}}
 	m.toLeader = &leaderClient{local: m.local, client: &http.Client{Transport: newForwardingTransport(m.cfg.Dial)}}
 	m.accesses = &accessLog{local: m.local, client: m.toLeader.client, waiting: make(chan queuedAccess, maxWaitingAccesses)}
-	m.nodes = newNodeClient(m.local, m.accesses.add)
+	m.nodes = newNodeClient(m.local, m.accesses.add, m.toLeader.catchUp)
 	m.levels = &levels{m.local, m.nodes}
 	m.membership = membership.New(membership.Config{
 		NodeID: m.nodeID, Store: m.store, Nodes: m.nodes.byAddr, CheckLevel: m.levels.checkLevel, Log: m.log,

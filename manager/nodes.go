@@ -39,7 +39,7 @@ type nodeClient struct {
 	logs  *logs.Logs
 }
 
-func newNodeClient(s *local, audit func(state.Audit)) *nodeClient {
+func newNodeClient(s *local, audit func(state.Audit), catchUp func(context.Context) bool) *nodeClient {
 	c := &nodeClient{local: s}
 	if s.cfg.DialNode != nil {
 		c.byAddr = newForwardingTransport(s.cfg.DialNode)
@@ -57,10 +57,7 @@ func newNodeClient(s *local, audit func(state.Audit)) *nodeClient {
 		Open: func(ctx context.Context, nodeID, containerID string, query url.Values) (io.ReadCloser, error) {
 			return c.openEngine(ctx, nodeID, "/containers/"+containerID+"/logs", query)
 		},
-		Current: func(ctx context.Context) bool {
-			_, err := s.store.Linearizable(ctx)
-			return err == nil
-		},
+		Current: catchUp,
 	})
 	return c
 }

@@ -61,6 +61,7 @@ func (m *Manager) rpcHandlers() authz.Handlers {
 		"POST " + PathRefill:           wire.HandleJSON(m.membership.Refill),
 		"GET " + consistency.Path:      wire.Handle(m.comparison.ServeHash),
 		"GET " + pathProblems:          wire.HandleJSON(m.leaderProblems),
+		"GET " + pathIndex:             wire.HandleJSON(m.toLeader.serveIndex),
 		pathAPI + "/":                  http.StripPrefix(pathAPI, versioned(m.apiMux())).ServeHTTP,
 
 		"POST " + PathConnectToWorker:         ConnectBack(m.cfg.DialPeer),

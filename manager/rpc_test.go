@@ -29,6 +29,7 @@ func rpcMatrix() map[string][]pki.Role {
 		"POST " + pathReport:           {pki.RoleManager},
 		"POST " + pathAudit:            {pki.RoleManager},
 		"GET " + pathProblems:          {pki.RoleManager},
+		"GET " + pathIndex:             {pki.RoleManager},
 		"GET " + consistency.Path:      {pki.RoleManager},
 		"POST " + PathRefill:           {pki.RoleManager},
 		"POST " + PathRestart:          nodes,

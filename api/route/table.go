@@ -209,6 +209,7 @@ func rpcRoutes() []Route {
 		{"POST /rpc/report", ManagerRPC, Update, Sessions, managers()},
 		{"POST /rpc/refill", ManagerRPC, Update, Cluster, managers()},
 		{"GET /rpc/problems", ManagerRPC, List, Diagnostics, managers()},
+		{"GET /rpc/index", ManagerRPC, Get, Cluster, managers()},
 		{"GET /rpc/hash", ManagerRPC, Get, Cluster, managers()},
 		{"/api/", ManagerRPC, Impersonate, Cluster, managers()},
 		{"POST /rpc/doctor", NodeRPC, Create, Diagnostics, managers()},

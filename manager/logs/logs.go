@@ -19,6 +19,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/internal/apierr"
 	"shoal/internal/httperr"
 	"shoal/internal/noderpc"
 	"shoal/manager/api"
@@ -42,7 +43,7 @@ type Config struct {
 	Open func(ctx context.Context, nodeID, containerID string, query url.Values) (io.ReadCloser, error)
 	// Call sends an RPC to the node whose ID is the host of its URL. Without it, all logs are read through Open.
 	Call noderpc.Sender
-	// Current reports whether the view has all that is confirmed; nil: always. If
+	// Current reports whether the view has all that is confirmed, and may wait for that; nil: always. If
 	// not, what is missing from it is waited for.
 	Current func(ctx context.Context) bool
 	// Audit records a deletion without waiting. Required for Delete.
@@ -123,12 +124,16 @@ const patience = 500 * time.Millisecond
 
 // find looks again while this manager may not have heard of it yet.
 func (l *Logs) find(ctx context.Context, find func(*state.View) (selection, error)) (selection, error) {
+	isCurrent := l.Current(ctx)
+	if !isCurrent && l.Store.View().Cluster() == nil {
+		return selection{}, apierr.Unavailable("this manager has not loaded the cluster state yet: try again, or see 'shoal status'")
+	}
 	wait, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {
 		changed := l.Store.Changed()
 		chosen, err := find(rbac.View(l.Store.View(), authz.CallerOf(ctx).Rights))
-		if !errdefs.IsNotFound(err) || l.Current(ctx) {
+		if !errdefs.IsNotFound(err) || isCurrent {
 			return chosen, err
 		}
 		select {

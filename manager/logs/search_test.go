@@ -98,6 +98,27 @@ func TestSearchMergesNodesOfAllVersions(t *testing.T) {
 	}
 }
 
+// A follower that has just restarted knows neither the service nor the nodes that have its saved logs.
+func TestSearchLetsTheManagerCatchUpFirst(t *testing.T) {
+	store := statetest.New()
+	catchUp := func(context.Context) bool {
+		service, revision := statetest.Service("web", 0)
+		store.Put(service, revision, statetest.Node("n1"))
+		return true
+	}
+	l := New(Config{Store: store, Call: searchingNodes{"n1": {seconds: []int{1}}}.call, Current: catchUp})
+	if lines, gaps := read(t, l, tasklog.Query{Service: "web", Filter: tasklog.Filter{Grep: `\d`}}); lines != "1@n1 " || gaps != "" {
+		t.Errorf("got the lines %q and the gaps %q", lines, gaps)
+	}
+}
+
+func TestManagerWithoutStateDoesNotReportAMissingService(t *testing.T) {
+	l := New(Config{Store: statetest.New(), Current: func(context.Context) bool { return false }})
+	if w := get(http.HandlerFunc(l.Search), tasklog.Path+"?service=web&grep=a"); w.Code != http.StatusServiceUnavailable {
+		t.Errorf("got status %d: %s", w.Code, w.Body)
+	}
+}
+
 func TestSearchNamesANodeThatWentDownInItsRange(t *testing.T) {
 	store, engines := world()
 	down := statetest.Node("n3")
