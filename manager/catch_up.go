@@ -23,8 +23,15 @@ func (c *leaderClient) serveIndex(_ http.ResponseWriter, r *http.Request) (leade
 	return leaderIndex{Index: v.Index()}, nil
 }
 
+// AwaitState waits briefly for the changes that a restarted follower lacks: it has only its last snapshot
+// until the leader tells it what is committed. It returns at once without a leader, and after its first success.
+func (m *Manager) AwaitState(ctx context.Context) {
+	if !m.toLeader.hasCaughtUp.Load() && m.toLeader.catchUp(ctx) {
+		m.toLeader.hasCaughtUp.Store(true)
+	}
+}
+
 // catchUp waits until this manager's view has all confirmed changes, and reports whether it has.
-// After a restart, a follower has only its last snapshot until the leader tells it what is committed.
 func (c *leaderClient) catchUp(ctx context.Context) bool {
 	const maxResponseBytes = 1 << 10
 	ctx, cancel := context.WithTimeout(ctx, noderpc.CallTime)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"sync/atomic"
 
 	"shoal/api"
 	"shoal/api/route"
@@ -23,6 +24,8 @@ type leaderClient struct {
 	*local
 	client  *http.Client // reaches other managers
 	handler http.Handler // the API, wherever the leader is
+
+	hasCaughtUp atomic.Bool // since this manager's start
 }
 
 // asSelf authorizes requests with this manager's own role. The audit log shows who.

@@ -200,6 +200,7 @@ func (n *Node) container(w http.ResponseWriter, r *http.Request) {
 func (n *Node) withManager(serve func(*manager.Manager, http.ResponseWriter, *http.Request)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if mgr := n.manager(); mgr != nil {
+			mgr.AwaitState(r.Context())
 			serve(mgr, w, r)
 			return
 		}

@@ -141,6 +141,9 @@ func checkSourceToken(ctx context.Context, v *state.View, c *state.Credential) e
 }
 
 func identify(ctx context.Context, mgr *manager.Manager, find func(*state.View) *state.Credential) (authz.Caller, error) {
+	if find(mgr.View()) == nil {
+		mgr.AwaitState(ctx)
+	}
 	ctx, cancel := context.WithTimeout(ctx, replicationWait)
 	defer cancel()
 	for {

@@ -38,6 +38,7 @@ func (e *Proxy) Elsewhere(mgr *manager.Manager, nodeID string, w http.ResponseWr
 		e.Original(w, r)
 		return true
 	}
+	mgr.AwaitState(r.Context())
 	place, err := mgr.Locate(ref)
 	switch {
 	case errdefs.IsNotFound(err):
