@@ -83,8 +83,6 @@ func newTrio(t *testing.T) *trio {
 	for _, m := range all {
 		must(t, m.Close())
 	}
-	var wg sync.WaitGroup
-	t.Cleanup(wg.Wait)
 	for _, m := range all {
 		id := m.cfg.NodeID
 		c.dirs[id] = smallDisk(t)
@@ -96,6 +94,8 @@ func newTrio(t *testing.T) *trio {
 		must(t, err)
 		must(t, cmd.Start())
 		c.pids[id] = cmd.Process.Pid
+		var wg sync.WaitGroup
+		t.Cleanup(wg.Wait) // runs before the unmount of the disk, which the process keeps busy
 		wg.Go(func() {
 			for lines := bufio.NewScanner(out); lines.Scan(); {
 				c.heard(id, lines.Text())
