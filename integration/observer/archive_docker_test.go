@@ -103,7 +103,7 @@ func (r *replicated) closeWALFile(t testing.TB) {
 	r.query(t, "SELECT pg_current_xact_id()", "SELECT pg_switch_wal()")
 }
 
-// checkDecisions runs the tests of the image's functions that need no server.
+// checkDecisions runs the tests of the image's functions that need no live server.
 func checkDecisions(t *testing.T, r *replicated) {
 	tests, err := os.ReadFile(filepath.Join("testdata", "archive_test.py"))
 	harness.Must(t, err)

@@ -2,13 +2,14 @@
 
 import json
 import pathlib
+import subprocess
 import tempfile
 import unittest
 from unittest import mock
 
 import psycopg2
 
-from postgres_ha import archive, archiver, patroni, pgbackrest, settings
+from postgres_ha import archive, archiver, patroni, pgbackrest, recovery, settings
 from postgres_ha.common import Failure, parse_time
 
 DAY = 86400
@@ -172,6 +173,16 @@ class Configuration(unittest.TestCase):
         for text in "KEY=a/b+c", "\ufeffKEY=a/b+c\r\n", '# KEY=old\nexport KEY="a/b+c"\n', "OTHER_KEY=x\nKEY = 'a/b+c' \n":
             with mock.patch.object(pgbackrest, "secret", return_value=text):
                 self.assertEqual(pgbackrest.credential("KEY"), "a/b+c", text)
+
+
+class PrivateServer(unittest.TestCase):
+    def test_backup_from_before_the_first_standby(self):
+        data = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "data")
+        subprocess.run(["initdb", "--no-sync", "--auth", "trust", "--username", "postgres", data], check=True, capture_output=True)
+        with open(data / "postgresql.conf", "a") as file:
+            file.write("synchronous_standby_names = 'ANY None (*)'\n")
+        with recovery.private_server(data) as host:
+            self.assertTrue(recovery.is_promoted(host))
 
 
 unittest.main()

@@ -48,6 +48,9 @@ def is_promoted(host: str | None = None) -> bool:
 @contextlib.contextmanager
 def private_server(data: pathlib.Path, **parameters: str) -> Iterator[str]:
     """Yields the directory of the server's socket once it accepts writes."""
+    # Until a new database has a standby, Patroni 4.0 writes a value with which PostgreSQL does not start, whatever the options say.
+    with open(data / "postgresql.conf", "a") as file:
+        file.write("synchronous_standby_names = ''\n")
     with tempfile.TemporaryDirectory() as host, open(pathlib.Path(host, "log"), "a+", errors="replace") as log:
         pathlib.Path(host, "hba").write_text("local all all trust\n")
         parameters = {
