@@ -33,6 +33,10 @@ func (b *Backoff) Wait(ctx context.Context) error { return Pause(ctx, b.Next()) 
 
 // Pause waits for d, or until ctx ends, which is the error.
 func Pause(ctx context.Context, d time.Duration) error {
+	if d <= 0 {
+		// Expired timers that fire concurrently in a synctest bubble crash the race detector of Go 1.26.
+		return ctx.Err()
+	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -48,7 +52,11 @@ func Pause(ctx context.Context, d time.Duration) error {
 func Until(ctx context.Context, changed <-chan struct{}, at time.Time) error {
 	var alarm <-chan time.Time
 	if !at.IsZero() {
-		timer := time.NewTimer(time.Until(at))
+		left := time.Until(at)
+		if left <= 0 {
+			return ctx.Err()
+		}
+		timer := time.NewTimer(left)
 		defer timer.Stop()
 		alarm = timer.C
 	}

@@ -3,6 +3,7 @@ package backoff
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -43,4 +44,36 @@ func TestWaitEndsWithContext(t *testing.T) {
 			t.Errorf("Wait: %v, want deadline exceeded", err)
 		}
 	})
+}
+
+// Under the race detector, this test crashes if a wait uses a timer that has already expired.
+func TestElapsedWaitsReturnAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		var waiting sync.WaitGroup
+		for range 8 {
+			waiting.Go(func() {
+				for range 10_000 {
+					if err := errors.Join(Pause(t.Context(), 0), Until(t.Context(), nil, began)); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		waiting.Wait()
+		if took := time.Since(began); took != 0 {
+			t.Errorf("the waits took %v", took)
+		}
+	})
+}
+
+func TestElapsedWaitsReportAnEndedContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := Pause(ctx, 0); !errors.Is(err, context.Canceled) {
+		t.Errorf("Pause: %v, want canceled", err)
+	}
+	if err := Until(ctx, nil, time.Now().Add(-time.Second)); !errors.Is(err, context.Canceled) {
+		t.Errorf("Until: %v, want canceled", err)
+	}
 }
