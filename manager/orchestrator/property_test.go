@@ -72,6 +72,7 @@ func (w *world) do(service string, a action) {
 		w.faint[node] = true
 	case "down":
 		w.faint[node] = true
+		w.unsure[node] = true // its tasks may be replaced even if it is back before the next check
 		w.node(node, statetest.Down)
 	case "up":
 		w.revive(node)
