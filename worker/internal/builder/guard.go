@@ -24,6 +24,8 @@ const (
 
 	// checkEvery is about the time in which a process fills a quarter of memoryReserve.
 	checkEvery = 50 * time.Millisecond
+	// releaseTimeout limits the wait for the engine to end the step of a stopped build.
+	releaseTimeout = 10 * time.Second
 	// cpuShares is an eighth of a task's.
 	cpuShares = 128
 )
@@ -67,14 +69,15 @@ func (b *Builder) Guard(ctx context.Context, build func(context.Context, imagebu
 		if shortage := resources.shortage(); shortage != "" {
 			return apierr.Precondition("the build was not started: %s", shortage)
 		}
-		ctx, cancel := context.WithCancelCause(ctx)
+		buildCtx, cancel := context.WithCancelCause(ctx)
 		var watching sync.WaitGroup
 		defer watching.Wait()
 		defer cancel(nil)
-		watching.Go(func() { cancel(b.watch(ctx)) })
-		watching.Go(func() { exposeSteps(ctx, b.cfg.Proc) })
-		err := build(ctx, resources.limits())
-		if failure, wasStopped := errors.AsType[*imagespec.BuildFailure](context.Cause(ctx)); wasStopped && err != nil {
+		watching.Go(func() { cancel(b.watch(buildCtx)) })
+		watching.Go(func() { exposeSteps(buildCtx, b.cfg.Proc) })
+		err := build(buildCtx, resources.limits())
+		if failure, wasStopped := errors.AsType[*imagespec.BuildFailure](context.Cause(buildCtx)); wasStopped && err != nil {
+			b.awaitRelease(ctx)
 			return failure
 		}
 		return err
@@ -89,4 +92,20 @@ func (b *Builder) watch(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// awaitRelease waits for the engine to free what a stopped build has taken. Otherwise, the next build would be refused,
+// or get a low memory limit.
+func (b *Builder) awaitRelease(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	previous := b.cfg.Resources()
+	for backoff.Pause(ctx, checkEvery) == nil {
+		current := b.cfg.Resources()
+		isStillFreeing := current.MemoryAvailable > previous.MemoryAvailable
+		if current.shortage() == "" && !isStillFreeing {
+			return
+		}
+		previous = current
+	}
 }

@@ -71,6 +71,40 @@ func TestGuardStopsABuildThatTakesTheReserve(t *testing.T) {
 	})
 }
 
+func TestStoppedBuildDoesNotFailTheNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var used atomic.Int64
+		b := guarded(t.TempDir(), func() Resources {
+			r := plenty()
+			r.MemoryAvailable -= used.Load()
+			return r
+		})
+		err := b.Guard(t.Context(), func(ctx context.Context, _ imagebuild.Limits) error {
+			used.Store(plenty().MemoryAvailable)
+			<-ctx.Done()
+			// The engine ends the step some time after the request, and its memory returns gradually.
+			time.AfterFunc(2*time.Second, func() {
+				for used.Add(-8<<20) > 0 {
+					time.Sleep(time.Millisecond) // virtual time
+				}
+			})
+			return ctx.Err()
+		})
+		if _, hasFailed := errors.AsType[*imagespec.BuildFailure](err); !hasFailed {
+			t.Errorf("the greedy build: %v", err)
+		}
+		err = b.Guard(t.Context(), func(_ context.Context, limits imagebuild.Limits) error {
+			if want := plenty().limits(); limits != want {
+				t.Errorf("the next build has the limits %+v, want %+v", limits, want)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Errorf("the next build: %v", err)
+		}
+	})
+}
+
 func TestOnlyNewStepsOfBuildKitAreExposed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		proc := t.TempDir()
