@@ -10,10 +10,10 @@ import (
 type connPool struct {
 	transport *transport
 	address   string
-	released  chan *inlineConn // to a request that waits for its dial
 
-	mu   sync.Mutex
-	idle []*inlineConn // the newest is last
+	mu      sync.Mutex
+	idle    []*inlineConn      // the newest is last
+	waiters []chan *inlineConn // of the requests that wait for their dials, the oldest first
 }
 
 // acquire returns a connection, which the caller must release or close.
@@ -21,6 +21,8 @@ func (p *connPool) acquire(ctx context.Context) (*inlineConn, error) {
 	if conn := p.takeIdle(); conn != nil {
 		return conn, nil
 	}
+	released := p.addWaiter()
+	defer p.removeWaiter(released)
 	waiting, stopWaiting := context.WithCancel(ctx)
 	defer stopWaiting()
 	dialed := make(chan dialResult)
@@ -28,10 +30,37 @@ func (p *connPool) acquire(ctx context.Context) (*inlineConn, error) {
 	select {
 	case result := <-dialed:
 		return result.conn, result.err
-	case conn := <-p.released: // a task with a full accept queue still serves its open connections
+	case conn := <-released: // a task with a full accept queue still serves its open connections
 		return conn, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
+	}
+}
+
+// addWaiter returns a channel that receives a connection as soon as one is idle.
+func (p *connPool) addWaiter() chan *inlineConn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	released := make(chan *inlineConn, 1)
+	if conn := p.popIdle(); conn != nil {
+		released <- conn
+	} else {
+		p.waiters = append(p.waiters, released)
+	}
+	return released
+}
+
+// removeWaiter passes on a connection that the request has not taken.
+func (p *connPool) removeWaiter(released chan *inlineConn) {
+	p.mu.Lock()
+	if i := slices.Index(p.waiters, released); i >= 0 {
+		p.waiters = slices.Delete(p.waiters, i, i+1)
+	}
+	p.mu.Unlock()
+	select {
+	case conn := <-released:
+		p.release(conn)
+	default:
 	}
 }
 
@@ -55,6 +84,11 @@ func (p *connPool) dial(waiting context.Context, dialed chan<- dialResult) {
 func (p *connPool) takeIdle() *inlineConn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	return p.popIdle()
+}
+
+// popIdle is takeIdle for a caller that holds mu.
+func (p *connPool) popIdle() *inlineConn {
 	if len(p.idle) == 0 {
 		return nil
 	}
@@ -75,12 +109,13 @@ func (p *connPool) release(conn *inlineConn) {
 		return
 	}
 	conn.isReused = true
-	select {
-	case p.released <- conn:
-	default:
-		p.idle = append(p.idle, conn)
-		conn.expiry.Reset(p.transport.IdleConnTimeout)
+	if len(p.waiters) > 0 {
+		p.waiters[0] <- conn
+		p.waiters = slices.Delete(p.waiters, 0, 1)
+		return
 	}
+	p.idle = append(p.idle, conn)
+	conn.expiry.Reset(p.transport.IdleConnTimeout)
 }
 
 // expire closes a connection unless a request has just taken it.

@@ -256,6 +256,25 @@ func TestRequestDoesNotDependOnItsSlowDial(t *testing.T) {
 	close(proceed)
 }
 
+func TestReleasedConnectionReachesARequestThatIsAboutToWait(t *testing.T) {
+	s := newScriptedTask(t, "h")
+	s.idleConn()
+	eventually(t, "the request to end", func() bool { return s.proxy.Report().Services["web"].InFlight == 0 })
+	pool := s.pool()
+	first := pool.addWaiter()
+	second := pool.addWaiter()
+	equal(t, "connections for the first request", len(first), 1)
+	equal(t, "connections for the second request", len(second), 0)
+	pool.removeWaiter(first)
+	equal(t, "connections for the second request after the first has left", len(second), 1)
+	pool.removeWaiter(second)
+	conn := pool.takeIdle()
+	if conn == nil {
+		t.Fatal("the connection that no request took is not idle")
+	}
+	conn.close()
+}
+
 func TestInvalidHeaderIsNotSent(t *testing.T) {
 	p := start(t, table(service("web", application(t, echo), "h")))
 	for _, header := range []string{"A:1\r\nB: 2", "A:\x00", "A B:1"} {

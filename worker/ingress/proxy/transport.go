@@ -42,7 +42,7 @@ func (t *transport) pool(address string) *connPool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.pools[address] == nil {
-		t.pools[address] = &connPool{transport: t, address: address, released: make(chan *inlineConn)}
+		t.pools[address] = &connPool{transport: t, address: address}
 	}
 	return t.pools[address]
 }
