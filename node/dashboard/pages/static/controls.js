@@ -156,6 +156,8 @@ document.addEventListener("htmx:finally:request", (event) => {
     return;
   }
   result.querySelector(".plan")?.remove();
+  // If a live update has removed the form meanwhile, htmx names the target as the source.
+  if (!(form instanceof HTMLFormElement)) return;
   form.reset(); // it may hold a secret
   form.closest("dialog")?.close();
 });
