@@ -62,8 +62,8 @@ func handOver(control *net.UnixListener, dir string) error {
 		}
 		if _, _, err := daemon.WriteMsgUnix([]byte{0}, unix.UnixRights(fds...), nil); err == nil {
 			_, _ = io.Copy(io.Discard, daemon) // until it exits
-			unpublish(dir)
 		}
+		unpublish(dir)     // also if it exited before this process was ready
 		_ = daemon.Close() // nothing is buffered
 	}
 }
@@ -149,11 +149,16 @@ func (s *Server) startHelper(files []*os.File) (net.Conn, error) {
 		return nil, err
 	}
 	defer control.Close()
-	args := []string{helperCommand, s.dir, helperDir}
-	cmd, err := helperproc.Start("shoal-sockets", helperDir, args, append([]*os.File{control}, files...))
+	// The connection is queued first, so that the helper notices whenever the daemon exits.
+	helper, err := net.Dial("unix", filepath.Join(s.dir, helperSocket))
 	if err != nil {
 		return nil, err
 	}
+	args := []string{helperCommand, s.dir, helperDir}
+	cmd, err := helperproc.Start("shoal-sockets", helperDir, args, append([]*os.File{control}, files...))
+	if err != nil {
+		return nil, errors.Join(err, helper.Close())
+	}
 	go func() { _ = cmd.Wait() }() // not awaited: the process outlives the server
-	return net.Dial("unix", filepath.Join(s.dir, helperSocket))
+	return helper, nil
 }

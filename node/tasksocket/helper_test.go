@@ -3,6 +3,7 @@ package tasksocket
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -134,12 +135,44 @@ func TestHelperExits(t *testing.T) {
 	}
 }
 
-func TestEarlierReleaseCanListen(t *testing.T) {
+// listenAsEarlierRelease does what a release without the helper does when it starts.
+func listenAsEarlierRelease(s *Server) error {
+	l, err := listener.ListenUnix(filepath.Join(s.dir, clusterSocket))
+	if err != nil {
+		return err
+	}
+	return l.Close()
+}
+
+func TestEarlierReleaseCanListenAfterAStop(t *testing.T) {
 	s, _ := mounted(t)
-	s.Close()
+	s.Close() // while the helper is starting
+	must(t, listenAsEarlierRelease(s))
+
 	resumed(t, s.cfg).Close()
-	eventually(t, "the path to be free", func() bool {
-		l, err := listener.ListenUnix(filepath.Join(s.dir, clusterSocket))
-		return err == nil && l.Close() == nil
-	})
+	must(t, listenAsEarlierRelease(s))
+}
+
+func TestEarlierReleaseCanListenAfterACrash(t *testing.T) {
+	s := newServer(t)
+	s.cfg.HelperDir = t.TempDir()
+	isUnlinked := func() bool {
+		_, err := os.Lstat(filepath.Join(s.dir, clusterSocket))
+		return errors.Is(err, os.ErrNotExist)
+	}
+	files, err := create(s.dir)
+	must(t, err)
+	must(t, publish(s.dir))
+	helper, err := s.startHelper(files)
+	must(t, err)
+	must(t, helper.Close()) // while the helper is starting
+	closeAll(files)
+	eventually(t, "the link to be removed", isUnlinked)
+
+	helper, files, err = adopt(s.dir)
+	must(t, err)
+	must(t, helper.Close())
+	closeAll(files)
+	eventually(t, "the link to be removed again", isUnlinked)
+	must(t, listenAsEarlierRelease(s))
 }

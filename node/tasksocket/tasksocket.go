@@ -134,6 +134,7 @@ func (s *Server) release() {
 		open.supervisor.Wait()
 		closeAll(open.files)
 	}
+	unpublish(s.dir) // the helper may not do it before the next daemon starts
 	s.open = nil
 	s.token = nil
 }
