@@ -57,7 +57,7 @@ func (e *Engine) systemDF(ctx context.Context, kinds ...types.DiskUsageObject) (
 		e.measuring.Lock()
 		defer e.measuring.Unlock()
 	}
-	usage, err := despiteRemovals(func() (types.DiskUsage, error) {
+	usage, err := despiteRemovals(ctx, func() (types.DiskUsage, error) {
 		return e.client().DiskUsage(ctx, types.DiskUsageOptions{Types: kinds})
 	})
 	return usage, kind(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/docker/docker/api/types/image"
 
 	"shoal/internal/apierr"
+	"shoal/internal/backoff"
 )
 
 // ListedImage is an entry of the engine's image list.
@@ -38,20 +39,25 @@ func (e *Engine) Images(ctx context.Context) ([]ListedImage, error) {
 }
 
 func (e *Engine) listImages(ctx context.Context, options image.ListOptions) ([]image.Summary, error) {
-	return despiteRemovals(func() ([]image.Summary, error) { return e.client().ImageList(ctx, options) })
+	return despiteRemovals(ctx, func() ([]image.Summary, error) { return e.client().ImageList(ctx, options) })
 }
 
-// despiteRemovals repeats a request that reads all images. With the containerd store, the engine
-// responds with "not found" if one of them is removed meanwhile.
-func despiteRemovals[T any](read func() (T, error)) (result T, err error) {
-	const attempts = 5
-	for range attempts {
-		result, err = read()
-		if !errdefs.IsNotFound(err) {
-			break
+// despiteRemovals repeats a request that reads the snapshots of all images or containers. With the
+// containerd store, the request fails while one of them is being removed: with "not found", or with
+// an internal error where the engine drops the kind.
+func despiteRemovals[T any](ctx context.Context, read func() (T, error)) (T, error) {
+	const attempts = 7 // with 1.6 to 3.2 s of pauses
+	pauses := backoff.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
+	for attempt := 1; ; attempt++ {
+		result, err := read()
+		mayBeRemoval := errdefs.IsNotFound(err) || errdefs.IsInternal(err)
+		if !mayBeRemoval || attempt == attempts {
+			return result, err
+		}
+		if err := pauses.Wait(ctx); err != nil {
+			return result, err
 		}
 	}
-	return result, err
 }
 
 // ContainersOf returns the containers of an image, running or not.

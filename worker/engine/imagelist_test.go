@@ -13,10 +13,10 @@ import (
 
 func TestListsSurviveRemovals(t *testing.T) {
 	var failures atomic.Int64
-	respond := func(body string) http.HandlerFunc {
+	respond := func(failure int, body string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			if failures.Add(-1) >= 0 {
-				http.Error(w, "content digest sha256:d8fe: not found", http.StatusNotFound)
+				http.Error(w, "snapshot not found", failure)
 				return
 			}
 			fmt.Fprint(w, body)
@@ -25,8 +25,8 @@ func TestListsSurviveRemovals(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/_ping", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Api-Version", "1.51") })
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") })
-	mux.Handle("/v1.51/images/json", respond(`[{"Id":"sha256:1"}]`))
-	mux.Handle("/v1.51/system/df", respond(`{"Images":[{"Id":"sha256:1","Size":7}]}`))
+	mux.Handle("/v1.51/images/json", respond(http.StatusNotFound, `[{"Id":"sha256:1"}]`))
+	mux.Handle("/v1.51/system/df", respond(http.StatusInternalServerError, `{"Images":[{"Id":"sha256:1","Size":7}]}`))
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	e, err := New(Config{Host: strings.Replace(server.URL, "http", "tcp", 1)})
