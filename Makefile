@@ -109,6 +109,9 @@ each = failed=$${failed-}; for target in $(1); do began=$$SECONDS; \
 	$(MAKE) --no-print-directory BUILT= PREPARE= $$target || failed+=" $$target"; echo "== $$target took $$((SECONDS - began)) s"; done
 verdict = sort -u $(SHOAL_NOT_TESTED); echo "== $@ took $$SECONDS s"; [ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
 
+# In Go 1.26, the race detector crashes if two threads run timers of one synctest bubble.
+# One thread is enough for it: it reports accesses that nothing orders, even if they did not overlap.
+RACE := -race -short -cpu 1
 # Packages whose goroutines share state and whose tests are quick under the race detector.
 CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore ./raftstore/state ./overlay/dns \
 	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor ./worker/probe \
@@ -233,11 +236,11 @@ unit: ## run the tests that need neither Docker nor root
 	@$(call watched,$@) -timeout 20m $(ARGS) $(UNIT)
 
 race: ## run the unit tests under the race detector
-	@SHOAL_FULL= $(call watched,$@,CGO_ENABLED=1) -race -short -timeout 60m $(ARGS) $(UNIT)
+	@SHOAL_FULL= $(call watched,$@,CGO_ENABLED=1) $(RACE) -timeout 60m $(ARGS) $(UNIT)
 
 race-short: ## run the concurrent packages under the race detector
 	@command -v "$$($(GO) env CC)" >/dev/null || exec bash internal/tools/not-tested "$@: it needs a C compiler"; \
-	SHOAL_FULL= $(call watched,$@,CGO_ENABLED=1) -race -short -timeout 20m $(ARGS) $(CONCURRENT)
+	SHOAL_FULL= $(call watched,$@,CGO_ENABLED=1) $(RACE) -timeout 20m $(ARGS) $(CONCURRENT)
 
 race-build: ## compile the packages of race-short into the build cache
 	@CGO_ENABLED=1 $(TEST) -race -run '^$$' $(CONCURRENT) >/dev/null

@@ -34,7 +34,6 @@ func (b *Backoff) Wait(ctx context.Context) error { return Pause(ctx, b.Next()) 
 // Pause waits for d, or until ctx ends, which is the error.
 func Pause(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
-		// Expired timers that fire concurrently in a synctest bubble crash the race detector of Go 1.26.
 		return ctx.Err()
 	}
 	timer := time.NewTimer(d)

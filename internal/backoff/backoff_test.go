@@ -46,7 +46,6 @@ func TestWaitEndsWithContext(t *testing.T) {
 	})
 }
 
-// Under the race detector, this test crashes if a wait uses a timer that has already expired.
 func TestElapsedWaitsReturnAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
