@@ -40,6 +40,16 @@ func Ask(ctx context.Context, url string) (host, client string, err error) {
 	return m[1], client, err
 }
 
+// SteadyLoad is a load for finding requests that get no response.
+//
+// On a machine that cannot keep up, each request takes as long as all that are in flight, until they time out.
+// So only those of a quarter of a second are in flight, and the others are sent late.
+func SteadyLoad(urls []string, rate float64) load.Config {
+	const minInFlight, maxInFlight = 16, 256
+	inFlight := min(max(int(rate/4), minInFlight), maxInFlight)
+	return load.Config{URLs: urls, Rate: rate, KeepAlive: 0.5, Timeout: 10 * time.Second, InFlight: inFlight}
+}
+
 // StartLoad sends requests to all hosts, once all of them answer, until end.
 func (s *Site) StartLoad(t testing.TB, rate float64) (end func() load.Report) {
 	t.Helper()
@@ -56,7 +66,7 @@ func (s *Site) StartLoad(t testing.TB, rate float64) (end func() load.Report) {
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan load.Report, 1)
 	go func() {
-		r, err := load.Run(ctx, load.Config{URLs: urls, Rate: rate, KeepAlive: 0.5, Timeout: 10 * time.Second})
+		r, err := load.Run(ctx, SteadyLoad(urls, rate))
 		if err != nil {
 			t.Error(err)
 		}

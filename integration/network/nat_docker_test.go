@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
@@ -134,7 +133,7 @@ func (s natSite) switchUnderLoad(t *testing.T) {
 	reports := make(chan load.Report, 1)
 	go func() {
 		urls := []string{"http://" + harness.At(s.public.Addr, 8080), "http://" + harness.At(s.cloud.Addr, 8080)}
-		report, err := load.Run(ctx, load.Config{URLs: urls, Rate: 100, KeepAlive: 0.5, Timeout: 10 * time.Second})
+		report, err := load.Run(ctx, harness.SteadyLoad(urls, 100))
 		if err != nil {
 			t.Error(err)
 		}
