@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [hashicorpmetrics, docker]
+  build-tags: [docker]
   allow-serial-runners: true
 
 # Each linter is on for a reason; what has no reason is off.
@@ -105,10 +105,10 @@ linters:
       # time and chance are forbidden in pure code only
       - {path-except: '(raftstore/state/[^/]+\.go|/plan\.go)$', linters: [forbidigo], text: pure code}
       - {path: '_test\.go$', linters: [forbidigo], text: (pure code|wait for a condition|only cli prints)}
-      - {path: '(^main\.go|^cli/|^examples/|^internal/(install|licenses|testwatch)/|^integration/lab/(shoallab|loopcsi)/)', linters: [forbidigo], text: (only cli prints|only main exits)}
+      - {path: '(^main\.go|^cli/|^examples/|^internal/(install|test/testwatch|test/testcpu)/|^packaging/licenses/|^integration/lab/(shoallab|loopcsi)/)', linters: [forbidigo], text: (only cli prints|only main exits)}
       - {path: '(_test\.go$|^integration/harness/)', linters: [funlen, gocognit, errcheck, gochecknoglobals, unparam, bodyclose, durationcheck, dupword]}
       - {source: '= lazyregexp\.New\(', linters: [gochecknoglobals]} # as for regexp.MustCompile
-      # a law of internal/repotest wants a reason for each
+      # a law of internal/test/repotest wants a reason for each
       - {path: '_test\.go$', linters: [nolintlint], text: unused for linter "forbidigo"}
       - {path: ^examples/, linters: [staticcheck], text: error strings should not end} # a usage is several lines
       # what they do is told at state.Object

@@ -4,8 +4,6 @@ SHELL := bash
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
 
-# Selects the maintained metrics library of raft and memberlist. shoal works the same without it.
-GOTAGS  := hashicorpmetrics
 GO      := go
 # sudo replaces PATH, so take the first Go that can read go.mod. On macOS it keeps HOME, where root must leave no caches.
 ifneq ($(and $(SUDO_USER),$(filter install,$(MAKECMDGOALS))),)
@@ -21,22 +19,23 @@ unexport SHOAL_HOST
 # Git does not tell root of a checkout that is somebody else's, and go build would fail.
 export CGO_ENABLED := 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -buildvcs=false
-BUILD   := $(GO) build -tags $(GOTAGS) -ldflags '$(LDFLAGS)'
+BUILD   := $(GO) build -ldflags '$(LDFLAGS)'
 GOTEST  := $(GO) test
 # make lint runs vet.
-TEST    := $(GOTEST) -tags $(GOTAGS) -vet=off
+TEST    := $(GOTEST) -vet=off
 TOOL    := $(GO) tool -modfile=internal/tools/go.mod
 LINT    := $(GO) tool -modfile=internal/tools/lint/go.mod golangci-lint
 # Code up to this commit is exempt from golangci-lint.
 LINT_BASE := 14f17c6105bac6139b96ec7c0ade69cf21778d9b
-# The last release, whose exported Go API must stay.
-RELEASE := 927f90aa94214a98f4c13d19b1b2203a38b5c5cf
-# The releases from which the upgrade tests start. Only the full tier needs the first.
+# The last release, whose documented Go packages must stay compatible.
+RELEASE := 7bf6328fdc9bdbc56bc756fec402fc204c993b45
+# The releases that have a fixture. The upgrade tests start from RELEASES.
 COMMIT_0.1.0 := 14f17c6105bac6139b96ec7c0ade69cf21778d9b
 COMMIT_0.2.0 := da7a03ca87cf612d93f7207bdbb93940dc116a4c
 COMMIT_1.0.0 := d4eb0181571bbcc9e5ae2e85821dcd3e77602222
 COMMIT_1.1.0 := 927f90aa94214a98f4c13d19b1b2203a38b5c5cf
-RELEASES := $(if $(SHOAL_FULL),0.1.0) 0.2.0 1.0.0 1.1.0
+COMMIT_1.2.0 := 7bf6328fdc9bdbc56bc756fec402fc204c993b45
+RELEASES := $(if $(SHOAL_FULL),1.0.0 1.1.0) 1.2.0
 BUILT   := setup build
 PREPARE := $(BUILT) bin/docker
 # Programs that single test packages need. make builds them, so that no test's time limit includes that.
@@ -44,6 +43,7 @@ NEEDS_integration/ingress := bin/oauth2-proxy
 NEEDS_integration/network := $(if $(SHOAL_FULL),bin/dockerd)
 NEEDS_integration/install := bin/nfpm
 NEEDS_integration/upgrade := $(RELEASES:%=bin/releases/%/shoal)
+NEEDS_integration/stored := bin/releases/$(lastword $(RELEASES))/shoal
 NEEDS    = $(foreach package,$(patsubst ./%,%,$(PKGS:/=)),$(NEEDS_$(package)))
 PREPARE_VM := setup-vm build dist
 PREPARE_TEST := setup-test build
@@ -52,7 +52,7 @@ REPORTS := $(CURDIR)/bin
 REPORT  := docker
 export SHOAL_NOT_TESTED = $(REPORTS)/not-tested.log
 GOTESTSUM := $(TOOL) gotestsum
-WATCH   := $(GO) run ./internal/testwatch -expected .ci/skips -log $(SHOAL_NOT_TESTED) $(if $(filter 1,$(SHOAL_STRICT)),-strict)
+WATCH   := $(GO) run ./internal/test/testwatch -expected .ci/skips -log $(SHOAL_NOT_TESTED) $(if $(filter 1,$(SHOAL_STRICT)),-strict)
 # $(call watched,NAME,VARIABLES) is go test with a check of its skips. It keeps all output in bin/NAME.json.
 watched = $(GOTESTSUM) --format $(if $(filter -v,$(ARGS)),standard-verbose,pkgname) --format-hide-empty-pkg --hide-summary skipped \
 	--jsonfile $(REPORTS)/$(1).json --ignore-non-json-output-lines --raw-command -- $(WATCH) env $(2) $(TEST) -json
@@ -64,7 +64,7 @@ COMPARED := ServiceCreate|ServiceList|TaskList|DeployStack|OneOf5000|TenThousand
 N       ?= 5
 ENGINE  ?= installed
 # How many packages are started at once on real engines, and how many tests in each. Their labs then wait for
-# room in integration/internal/budget.
+# room in integration/budget.
 CORES   := $(shell getconf _NPROCESSORS_ONLN)
 JOBS    ?= $(shell echo $$(($(CORES) + 2)))
 PARALLEL ?= $(CORES)
@@ -75,7 +75,7 @@ DESTDIR ?=
 FUZZTIME ?= 10s
 ARGS    ?=
 
-PACKAGES = $(shell $(GO) list -tags $(GOTAGS) ./...)
+PACKAGES = $(shell $(GO) list ./...)
 # Packages whose tests need no Docker Engine and no root.
 UNIT = $(filter-out shoal/integration/%,$(PACKAGES))
 # Tests that need an engine or the lab are in these files.
@@ -83,7 +83,7 @@ DOCKER_FILES = $(shell grep -rl --include='*_docker_test.go' '^//go:build docker
 DOCKER_PKGS = $(sort $(patsubst ./%/,%,$(dir $(DOCKER_FILES))))
 DOCKER_TESTS = ^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).t .*/\1/p' $(DOCKER_FILES) | paste -sd '|'))$$
 # make docker runs the packages of make e2e by default, the longest first. make test runs smoke.
-LONGEST := $(addprefix integration/,observer volume network stack upgrade service install compat dashboard image guide ingress)
+LONGEST := $(addprefix integration/,observer volume network upgrade image install stack dashboard guide ingress service cluster compat) worker/volume
 E2E_PKGS = $(LONGEST) $(filter-out $(LONGEST) integration/smoke integration/vm,$(DOCKER_PKGS))
 PKGS ?= $(if $(PART),$(filter $(foreach part,$(PART),$(PKGS_$(part))),$(E2E_PKGS)),$(E2E_PKGS))
 
@@ -100,7 +100,7 @@ PKGS_service := $(addprefix integration/,service autoscaling)
 PKGS_stack   := $(addprefix integration/,stack chart image guide)
 PKGS_observer := integration/observer
 PKGS_volume  := integration/volume
-PKGS_upgrade := $(addprefix integration/,upgrade install)
+PKGS_upgrade := $(addprefix integration/,upgrade stored install)
 PKGS_clients := $(addprefix integration/,compat dashboard)
 
 # each runs the given targets, also after a failure, and prints their times. verdict then reports the skips and failures.
@@ -109,15 +109,13 @@ each = failed=$${failed-}; for target in $(1); do began=$$SECONDS; \
 	$(MAKE) --no-print-directory BUILT= PREPARE= $$target || failed+=" $$target"; echo "== $$target took $$((SECONDS - began)) s"; done
 verdict = sort -u $(SHOAL_NOT_TESTED); echo "== $@ took $$SECONDS s"; [ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
 
-# In Go 1.26, the race detector crashes if two threads run timers of one synctest bubble.
-# One thread is enough for it: it reports accesses that nothing orders, even if they did not overlap.
-RACE := -race -short -cpu 1
+RACE := -race -short
 # Packages whose goroutines share state and whose tests are quick under the race detector.
-CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore ./raftstore/state ./overlay/dns \
-	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor ./worker/probe \
+CONCURRENT := ./internal/limit ./raftstore/state/parallel ./gossip ./raftstore ./raftstore/state ./overlay/dns \
+	./manager/task/dispatcher ./manager/remote/logs ./manager/remote/relay ./manager/remote/watch ./worker/session ./worker/executor ./worker/probe \
 	./worker/ingress/proxy
 
-.PHONY: help ci modules setup setup-test setup-lint setup-vm build install dist cross image fmt lint lint-python lint-workflows vet test e2e test-full nightly test-vm smoke unit race race-short race-build integration docker swarm chaos sim model bench bench-lab bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
+.PHONY: help ci modules setup setup-test setup-lint setup-vm build install dist cross image fmt lint lint-python lint-workflows vet test e2e test-full nightly test-vm smoke unit race race-short race-build integration docker swarm fixture chaos sim model bench bench-lab bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -161,6 +159,9 @@ bin/nfpm: internal/tools/nfpm/go.mod
 cross: ## build the client for macOS and Windows into bin/OS-ARCH/: make cross PLATFORMS=darwin-amd64
 	for p in $(PLATFORMS); do GOOS=$${p%-*} GOARCH=$${p#*-} $(BUILD) -o bin/$$p/ .; done
 
+bin/testcpu: $(wildcard internal/test/testcpu/*.go)
+	$(BUILD) -o $@ ./internal/test/testcpu
+
 # Debian has the docker command 20.10; the one of later engines is built.
 bin/docker: internal/tools/docker/go.mod
 	$(GO) build -modfile=$< -ldflags '-s -w -X github.com/docker/cli/cli/version.Version=28.5.2' -o $@ github.com/docker/cli/cmd/docker
@@ -184,7 +185,7 @@ image: build setup ## build the sample image web:1 on the local engine
 fmt: ## format all Go files (gofumpt, goimports)
 	$(LINT) fmt ./...
 
-lint: vet lint-python lint-workflows ## run all linters (golangci-lint only on new code), and apidiff against the last release
+lint: vet lint-python lint-workflows ## run all linters (golangci-lint only on new code), and compare the documented Go packages with the last release
 	bash internal/tools/lint-new $(LINT_BASE) $(LINT)
 	bash internal/tools/api-check $(RELEASE)
 
@@ -198,7 +199,7 @@ lint-workflows: ## run actionlint on the GitHub workflows
 	$(GO) tool -modfile=internal/tools/actionlint/go.mod actionlint .github/workflows/*.yml
 
 vet: ## run go vet, also over the files that need an engine
-	$(GO) vet -tags $(GOTAGS),docker ./...
+	$(GO) vet -tags docker ./...
 
 # The tests often wait, so the race build runs beside them at low priority.
 # The in-process clusters leave the processors nearly idle, so the last two targets run meanwhile.
@@ -225,12 +226,12 @@ part-%:
 	@$(MAKE) --no-print-directory -k $(or $(TARGETS_$*),docker PKGS='$(PKGS_$*)' REPORT=$* JOBS=1)
 
 smoke: $(BUILT) ## run the tutorial on three fresh hosts
-	@$(BINARIES) $(call watched,$@) -tags $(GOTAGS),docker -count 1 $(ARGS) ./integration/smoke
+	@$(BINARIES) $(call watched,$@) -tags docker -count 1 $(ARGS) ./integration/smoke
 
 test-vm: DIST_PLATFORMS = linux-amd64
 test-vm: $(PREPARE_VM) ## install the package on Debian 13 under QEMU, reboot it and cut its power: make test-vm RUN=reboot
 	SHOAL_FULL=1 SHOAL_DEB=$$(echo $(CURDIR)/bin/dist/shoal_*_amd64.deb) $(BINARIES) \
-	$(call watched,vm) -tags $(GOTAGS),docker -count 1 -timeout 60m $(if $(RUN),-run '/($(RUN))') $(ARGS) ./integration/vm
+	$(call watched,vm) -tags docker -count 1 -timeout 60m $(if $(RUN),-run '/($(RUN))') $(ARGS) ./integration/vm
 
 unit: ## run the tests that need neither Docker nor root
 	@$(call watched,$@) -timeout 20m $(ARGS) $(UNIT)
@@ -255,15 +256,19 @@ docker: ENGINE = $(if $(SHOAL_FULL),installed,newest)
 endif
 docker: $(PREPARE) $(NEEDS) ## run tests that need a real engine or the lab: make docker PKGS=integration/network RUN=TestNetworks ENGINE=26
 	$(if $(PKGS),,$(error PART must be among: $(E2E_PARTS)))
-	@$(BINARIES) $(call watched,$(REPORT)) -tags $(GOTAGS),docker -count 1 -p $(JOBS) -parallel $(PARALLEL) \
+	@$(BINARIES) $(call watched,$(REPORT)) -tags docker -count 1 -p $(JOBS) -parallel $(PARALLEL) \
 		-timeout $(if $(SHOAL_FULL),100m,50m) -run '$(or $(value RUN),$(DOCKER_TESTS))' $(ARGS) $(addprefix shoal/,$(PKGS))
 	@$(GOTESTSUM) tool slowest --threshold 1s --jsonfile $(REPORTS)/$(REPORT).json
 
 swarm: setup build bin/docker ## record the Docker Swarm responses that make e2e compares with
-	SHOAL_FULL=1 UPDATE_GOLDEN=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(ARGS) ./integration/compat
+	SHOAL_FULL=1 UPDATE_GOLDEN=1 $(BINARIES) $(TEST) -tags docker -count 1 -timeout 60m -v $(ARGS) ./integration/compat
+
+FIXTURE ?= $(lastword $(RELEASES))
+fixture: setup build bin/releases/$(FIXTURE)/shoal ## record what a release stores, for integration/stored: make fixture FIXTURE=1.2.0
+	SHOAL_FULL=1 $(BINARIES) $(TEST) -tags docker -count 1 -timeout 20m -v -run TestRecord ./integration/stored -record $(FIXTURE)
 
 chaos: setup build bin/docker ## run fault injection and soak tests: make chaos RUN=TestCrashes SHOAL_ROUNDS=200
-	SHOAL_CHAOS=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -p 1 -parallel 1 -count 1 -timeout 4h -v -run $(or $(RUN),'$(CAMPAIGNS)') $(ARGS) ./integration/... ./raftstore
+	SHOAL_CHAOS=1 $(BINARIES) $(TEST) -tags docker -p 1 -parallel 1 -count 1 -timeout 4h -v -run $(or $(RUN),'$(CAMPAIGNS)') $(ARGS) ./integration/... ./raftstore
 
 sim: ## run simulated clusters in virtual time: make sim SEED=7 SEEDS=10 EVENTS=1000, or RUN=TestX for a soak test
 	SHOAL_CHAOS=1 SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) SIM_EVENTS=$(EVENTS) $(TEST) -count 1 -timeout 24h -v -run '$(or $(RUN),TestSeeds)' $(ARGS) ./integration/sim
@@ -286,11 +291,11 @@ bench: $(PREPARE_VM) bin/proxies ## run the benchmarks, each beside its baseline
 
 bench-lab: $(BUILT) ## run the benchmarks on real engines: make bench-lab RUN=AgainstSwarm/Scale ENGINE=newest
 	SHOAL_DEB=$$(compgen -G '$(CURDIR)/bin/dist/shoal_*_amd64.deb') $(BINARIES) \
-	$(TEST) -p 1 -tags $(GOTAGS),docker -run '^$$' -bench '$(or $(value RUN),.)' -timeout 3h $(ARGS) ./integration/...
+	$(TEST) -p 1 -tags docker -run '^$$' -bench '$(or $(value RUN),.)' -timeout 3h $(ARGS) ./integration/...
 
 bench-release: ## compare control plane benchmarks with the last release: make bench-release N=5 RUN=ServiceCreate
 	bash internal/tools/bench-release $(RELEASE) '$(or $(RUN),Benchmark($(COMPARED))$$)' $(N) \
-		./manager/api ./manager/orchestrator ./manager/allocator ./manager/scheduler ./manager/dispatcher ./raftstore ./raftstore/state
+		./manager/api ./manager/task/orchestrator ./manager/task/allocator ./manager/task/scheduler ./manager/task/dispatcher ./raftstore ./raftstore/state
 
 demo: image ## form a one-node cluster here; deploy, update and roll back an application, and autoscale a service
 	@DEMO=$(DEMO) bash examples/demo
@@ -323,15 +328,17 @@ cover: ## test coverage by package, and bin/cover.html
 	$(GO) tool cover -html bin/cover.out -o bin/cover.html
 
 sizes: ## the longest files and functions, against the budget, and the largest packages
-	$(TEST) -count 1 -run 'TestFilesAndFunctionsAreShort|TestPackageSizes' -v ./internal/repotest
+	$(TEST) -count 1 -run TestFilesAndFunctionsAreShort -v ./internal/test/repotest
+	@git ls-files '*.go' ':!*_test.go' | xargs grep -c '' | \
+		awk -F: '{ sub("/?[^/]*$$", "", $$1); lines[$$1] += $$2 } END { for (p in lines) if (lines[p] > 4000) print lines[p], "lines in package", p }' | sort -rn
 
 deps: ## direct dependencies, how much they bring along, and what is not used
 	@$(GO) list -m -f '{{if not (or .Indirect .Main)}}{{.Path}} {{.Version}}{{end}}' all
-	@echo "$$($(GO) list -tags $(GOTAGS) -deps -f '{{with .Module}}{{.Path}}{{end}}' . | sort -u | wc -l) modules linked"
-	$(TOOL) deadcode -tags $(GOTAGS) .
+	@echo "$$($(GO) list -deps -f '{{with .Module}}{{.Path}}{{end}}' . | sort -u | wc -l) modules linked"
+	$(TOOL) deadcode .
 
 vuln: ## look the dependencies up in the vulnerability database; needs the network
-	$(TOOL) govulncheck -tags $(GOTAGS) ./...
+	$(TOOL) govulncheck ./...
 
 clean: ## remove what was built
 	rm -rf bin

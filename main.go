@@ -13,7 +13,7 @@ import (
 )
 
 // version is also that of the packages, and the first one in CHANGELOG.md. make VERSION=… overrides it.
-var version = "1.2.0"
+var version = "2.0.0-dev"
 
 func main() {
 	os.Exit(run())

@@ -4,7 +4,8 @@ import (
 	"context"
 	"strconv"
 
-	"shoal/cli/migrate"
+	"shoal/cli/workflow/migrate"
+	"shoal/cli/workflow/stackenv"
 	"shoal/node"
 	"shoal/node/tasksocket"
 	"shoal/worker"
@@ -19,6 +20,9 @@ func runHelper(args []string) (isHelper bool, err error) {
 		return true, err
 	}
 	if isHelper, err := tasksocket.RunHelper(args); isHelper {
+		return true, err
+	}
+	if isHelper, err := stackenv.RunHelper(args); isHelper {
 		return true, err
 	}
 	return worker.RunHelper(args)

@@ -26,11 +26,14 @@ const ImageAdoptPath = "/shoal/v1/images/adopt"
 // same request under the same id is carried out once.
 const RequestHeader = "X-Shoal-Request"
 
-// LevelHeader has the feature level whose fields a client knows. One without it may have dropped some from a spec that it has read.
+// LevelHeader has the feature level whose fields a client knows. A shoal command below the cluster's level may not write.
 const LevelHeader = "X-Shoal-Level"
 
 // FeatureLevel is the highest feature level of the fields in this package and those below it.
-const FeatureLevel = 5
+const FeatureLevel = 6
+
+// OldestLevel is the feature level of the last release. Nodes of this version work beside no earlier one.
+const OldestLevel = 5
 
 // RepeatedHeader says that the same request was sent before, and may still be
 // under way: refusing this one must refuse that one too.

@@ -78,7 +78,7 @@ type Audit struct {
 	Who  string
 	Call string
 	What []string
-	// Action follows Who in a sentence: "scaled service web from 1 to 3 replicas". Older managers omit it.
+	// Action follows Who in a sentence: "scaled service web from 1 to 3 replicas".
 	Action string `json:",omitempty"`
 }
 

@@ -23,11 +23,11 @@ type Endpoint struct {
 	PublishNotReady bool           `json:",omitempty"`
 	Ports           []EndpointPort `json:",omitempty"`
 	// Hostname limits a headless endpoint to the task with this hostname, such as db-0.
-	Hostname string `json:",omitempty" level:"3"`
+	Hostname string `json:",omitempty"`
 	// ExternalName makes the name an alias (CNAME) of another one, instead of a name of the service.
-	ExternalName string `json:",omitempty" level:"3"`
+	ExternalName string `json:",omitempty"`
 	// SessionAffinity sends each client address to one task, on all of the service's virtual IPs and published ports.
-	SessionAffinity bool `json:",omitempty" level:"3"`
+	SessionAffinity bool `json:",omitempty"`
 }
 
 // EndpointPort forwards a port of the virtual IP to a port of the tasks. The endpoints of a

@@ -31,5 +31,5 @@ func (u ImageUpdate) Timetable() (*jobspec.Timetable, error) {
 	if u.Schedule == "" {
 		return nil, nil
 	}
-	return (&jobspec.Policy{Cron: []string{u.Schedule}, TimeZone: u.TimeZone}).Timetable()
+	return jobspec.NewTimetable(u.TimeZone, u.Schedule)
 }

@@ -39,25 +39,25 @@ type Settings struct {
 	DependsOn []Dependency `json:",omitzero"`
 	// Autoscale must agree with the label [autoscale.Label], if there is one. A
 	// stack deploy that omits it clears it.
-	Autoscale *autoscale.Policy `json:",omitempty" level:"2"`
+	Autoscale *autoscale.Policy `json:",omitempty"`
 	// Job is the schedule and the options of a job. A stack deploy that omits it clears it.
-	Job *jobspec.Policy `json:",omitempty" level:"2"`
+	Job *jobspec.Policy `json:",omitempty"`
 	// Endpoints are further names and ports of the service on its networks. A stack deploy
 	// that omits them, or Scheduling, clears them.
-	Endpoints  []Endpoint        `json:",omitzero" level:"2"`
-	Scheduling *schedspec.Policy `json:",omitempty" level:"2"`
+	Endpoints  []Endpoint        `json:",omitzero"`
+	Scheduling *schedspec.Policy `json:",omitempty"`
 	// NetworkPolicy restricts the connections of the tasks. A stack deploy that omits it clears it.
-	NetworkPolicy *netpolicy.Policy `json:",omitempty" level:"3"`
+	NetworkPolicy *netpolicy.Policy `json:",omitempty"`
 	// Routes apply besides those in labels. A stack deploy that omits them clears them, and a rollback restores them.
-	Routes []ingress.Route `json:",omitzero" level:"3"`
+	Routes []ingress.Route `json:",omitzero"`
 	// RouteOptions are the stack's shared options, which take precedence over the cluster's. They are kept and restored like Routes.
-	RouteOptions []ingress.SharedOptions `json:",omitzero" level:"4"`
+	RouteOptions []ingress.SharedOptions `json:",omitzero"`
 	// Strategy selects canary or blue-green updates, as a label can. A stack deploy that omits it clears it.
-	Strategy *rollout.Strategy `json:",omitempty" level:"3"`
+	Strategy *rollout.Strategy `json:",omitempty"`
 	// Traffic keeps connections and requests near the node that receives them. A stack deploy that omits it clears it.
-	Traffic *TrafficPolicy `json:",omitempty" level:"4"`
+	Traffic *TrafficPolicy `json:",omitempty"`
 	// ImageUpdate follows the tag of the image. A stack deploy that omits it clears it.
-	ImageUpdate *ImageUpdate `json:",omitempty" level:"5"`
+	ImageUpdate *ImageUpdate `json:",omitempty"`
 }
 
 // Dependency is a service that must have come so far before another one starts.

@@ -17,13 +17,13 @@ func TestAppInstallResolvesServicesAndHooks(t *testing.T) {
 	f := newReleaseCluster(t)
 	f.canned["GET "+shopRelease] = []any{http.StatusNotFound, releaseAt(finished("new", appspec.OpInstall, 1), appspec.Deployed)}
 	f.startsOperation("", appspec.OpInstall, 1)
-	stdout := f.expectApp(t, "upgrade shop "+helloChart+" -i --snapshot --set version=7 -o json", 0, `"Notes": "Log in with`)
+	stdout := f.expectApp(t, "upgrade shop "+helloChart+" -i --set version=7 -o json", 0, `"Notes": "Log in with`)
 	if !strings.HasPrefix(stdout, "{") {
 		t.Errorf("progress is mixed with the JSON:\n%s", stdout)
 	}
 	var sent appspec.Deploy
 	f.body(t, "POST "+shopRelease, &sent)
-	if !sent.Install || !sent.Atomic || sent.Snapshot || sent.Revision != 1 || len(sent.Content.Hooks) != 2 || !strings.HasPrefix(sent.Content.Notes, "Version 7") {
+	if !sent.Install || !sent.Atomic || sent.Revision != 1 || len(sent.Content.Hooks) != 2 || !strings.HasPrefix(sent.Content.Notes, "Version 7") {
 		t.Fatalf("sent %+v", sent)
 	}
 	for _, s := range append(sent.Content.Spec.Services, sent.Content.Hooks[0].Service, sent.Content.Hooks[1].Service) {
@@ -35,23 +35,22 @@ func TestAppInstallResolvesServicesAndHooks(t *testing.T) {
 
 func TestAppFailedUpgradeExplainsWhatRemains(t *testing.T) {
 	op := finished("new", appspec.OpUpgrade, 3,
-		appspec.Step{Type: appspec.StepSnapshot, State: appspec.StepSucceeded, Revision: 2},
 		appspec.Step{Type: appspec.StepHook, State: appspec.StepFailed, Hook: "shop_migrate", Event: appspec.PreUpgrade, Logs: "bad login " + appspec.Hidden},
 		appspec.Step{Type: appspec.StepDeploy, State: appspec.StepSucceeded, Revision: 4})
 	op.Error, op.RolledBack = "the hook exited with 1", true
 	after := releaseAt(op, appspec.Superseded, appspec.Superseded, appspec.Failed, appspec.Deployed)
-	after.History[1].Snapshot, after.History[3].RollbackTo = &appspec.Snapshot{}, 2
+	after.History[3].RollbackTo = 2
 	f := newReleaseCluster(t, after)
 	f.startsOperation("", appspec.OpUpgrade, 3)
 	explanation := []string{
-		"3. deploy services (rollback)", "Logs of pre-upgrade hook shop_migrate (failed):\n  bad login (hidden)\n",
-		"the hook exited with 1", "was not restored", "  shoal app rollback shop 2 --with-data\n",
+		"2. deploy services (rollback)", "Logs of pre-upgrade hook shop_migrate (failed):\n  bad login (hidden)\n",
+		"the hook exited with 1",
 	}
-	f.expectApp(t, "upgrade shop "+helloChart+" --snapshot", 1, append(explanation, "rolled back to revision 2, which is now revision 4")...)
+	f.expectApp(t, "upgrade shop "+helloChart, 1, append(explanation, "rolled back to revision 2, which is now revision 4")...)
 	f.expectApp(t, "status shop", 0, explanation...)
 	var sent appspec.Deploy
 	f.body(t, "POST "+shopRelease, &sent)
-	if sent.Install || !sent.Snapshot || sent.Revision != 3 || !strings.Contains(sent.Content.Values, shopPassword) {
+	if sent.Install || sent.Revision != 3 || !strings.Contains(sent.Content.Values, shopPassword) {
 		t.Errorf("sent %+v", sent)
 	}
 }
@@ -86,7 +85,7 @@ func TestAppPreviewsOnlyRequestPlans(t *testing.T) {
 			Actions:  []stackspec.Action{{Kind: "secret", Name: "shop_login", Action: stackspec.Recreate}},
 			Warnings: []string{"weak: " + shopPassword},
 		}}}
-		f.expectApp(t, line+" shop "+helloChart+" --set password=new-sesame", code,
+		f.expectApp(t, line+" shop "+helloChart+" --reset-values --set password=new-sesame", code,
 			"recreate  secret shop_login", "- login: (hidden)", "+ password: (hidden)", "weak: (hidden)")
 		var sent appspec.Deploy
 		if f.body(t, "POST "+shopRelease, &sent); !sent.Plan {
@@ -126,7 +125,7 @@ func TestAppSplitsValuesFilesAtCommas(t *testing.T) {
 	}
 	f := newReleaseCluster(t)
 	f.canned["POST "+shopRelease] = []any{appspec.Result{Plan: &stackspec.Plan{}}}
-	_, stderr, _ := f.run(t, "app", "upgrade", "shop", helloChart, "--dry-run", "-f", dir+`/a.yaml,"`+dir+`/b,c.yaml"`)
+	_, stderr, _ := f.run(t, "app", "upgrade", "shop", helloChart, "--dry-run", "--reset-values", "-f", dir+`/a.yaml,"`+dir+`/b,c.yaml"`)
 	var sent appspec.Deploy
 	if f.body(t, "POST "+shopRelease, &sent); sent.Content.Values != "version: 7\n" {
 		t.Errorf("values %q, stderr %q", sent.Content.Values, stderr)

@@ -159,7 +159,7 @@ func TestAppRollbackOutlastsAnOutage(t *testing.T) {
 	}
 	var sent appspec.Rollback
 	f.body(t, "POST "+shopRelease+"/rollback", &sent)
-	if want := (appspec.Rollback{To: 1, WithData: true, Options: appspec.Options{Timeout: time.Minute, HistoryMax: appspec.MaxHistory}}); sent != want {
+	if want := (appspec.Rollback{To: 1, WithData: true, Timeout: time.Minute, HistoryMax: appspec.MaxHistory}); sent != want {
 		t.Errorf("sent %+v, want %+v", sent, want)
 	}
 }
@@ -221,13 +221,6 @@ func TestAppTestSelectsHooks(t *testing.T) {
 		if !slices.Equal(sent.Names, []string{"shop_ping"}) {
 			t.Errorf("%s selected %v", filter, sent.Names)
 		}
-	}
-}
-
-func TestAppCommandsOnOlderManagers(t *testing.T) {
-	f := newFakeServer(t)
-	for _, line := range []string{"ls", "status shop", "install shop ./chart", "cancel shop", "uninstall shop --ignore-not-found"} {
-		f.expectApp(t, line, 1, "upgrade all managers")
 	}
 }
 

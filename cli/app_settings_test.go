@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -31,12 +30,6 @@ func TestAppUpgradeKeepsSettings(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestAppUpgradeWithOlderManagers(t *testing.T) {
-	f := newReleaseCluster(t)
-	f.canned["POST "+shopRelease] = []any{http.StatusBadRequest, appspec.Result{}}
-	f.expectApp(t, "upgrade shop "+helloChart+" --dry-run --wait=false --ignore-kind Widget", 0, "always wait", "are not stored")
 }
 
 func TestAppForgetsTheValuesOfAnUndoneInstall(t *testing.T) {

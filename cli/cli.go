@@ -17,9 +17,9 @@ import (
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/command/cluster"
-	"shoal/cli/internal/gitsync"
-	"shoal/cli/internal/project"
-	"shoal/cli/internal/stdiomux"
+	"shoal/cli/connect/stdiomux"
+	"shoal/cli/project"
+	"shoal/cli/workflow/gitsync"
 )
 
 // Config is what a run of the command line needs. Zero values take the default
@@ -100,16 +100,18 @@ func newShell(c Config) *command.Shell {
 
 // nested returns a function that runs a further command with other credentials.
 func nested(s *command.Shell) gitsync.RunCommand {
-	return func(ctx context.Context, config client.Config, out io.Writer, args ...string) ([]string, error) {
+	return func(ctx context.Context, call gitsync.Invocation) ([]string, error) {
 		getenv := func(name string) string {
 			if name == "SHOAL_TOKEN" {
-				return config.Token
+				return call.Config.Token
 			}
 			return s.Getenv(name)
 		}
-		inner := newShell(Config{Stdin: strings.NewReader(""), Stdout: out, Stderr: s.Err, Version: s.Version, Getenv: getenv, Dial: s.Dial})
+		inner := newShell(Config{Stdin: strings.NewReader(""), Stdout: call.Out, Stderr: s.Err, Version: s.Version, Getenv: getenv, Dial: s.Dial})
 		defer inner.Close()
-		err := execute(ctx, inner, append([]string{"--host", config.Host}, args...))
+		inner.PullOnly = call.PullOnly
+		inner.IsSource = true
+		err := execute(ctx, inner, append([]string{"--host", call.Config.Host}, call.Args...))
 		return inner.Warnings(), err
 	}
 }
@@ -120,7 +122,7 @@ func execute(ctx context.Context, s *command.Shell, args []string) error {
 		return s.Complete(ctx, args[1:])
 	}
 	if len(args) == 2 && args[0] == manCommand {
-		return command.WriteManPages(args[1], s.Root, s.Version)
+		return command.WriteManPages(args[1], withHelp(s.Root), s.Version)
 	}
 	if len(args) == 2 && args[0] == stdiomux.Command {
 		return stdiomux.Serve(ctx, s.In, s.Out, args[1])
@@ -142,8 +144,9 @@ func execute(ctx context.Context, s *command.Shell, args []string) error {
 			fmt.Fprint(out, shortHelp)
 			return nil
 		}
+		withHelp(s.Root)
 		command.WriteHelp(out, line.Help)
 		return nil
 	}
-	return s.App().RunContext(ctx, append([]string{s.Root.Name}, line.Args...))
+	return s.App(line).RunContext(ctx, append([]string{s.Root.Name}, line.Args...))
 }

@@ -11,8 +11,10 @@ import (
 	"go.uber.org/goleak"
 
 	"shoal/api"
+	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
+	"shoal/internal/docker/pin"
 )
 
 // newCluster is three nodes and a service.
@@ -138,7 +140,7 @@ func TestPinGivesUp(t *testing.T) {
 	f.registry = func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 	began := time.Now()
 	_, stderr, code := f.run(t, "service", "create", "-d", "nginx")
-	if took := time.Since(began); code != 0 || took > command.ResolveTimeout+3*time.Second || !strings.Contains(stderr, "could not be accessed on a registry") {
+	if took := time.Since(began); code != 0 || took > pin.Timeout+3*time.Second || !strings.Contains(stderr, "could not be accessed on a registry") {
 		t.Errorf("exit %d after %s, stderr %q", code, took, stderr)
 	}
 }
@@ -148,7 +150,7 @@ func TestComplete(t *testing.T) {
 		words string // "|" between words; the last is unfinished
 		want  string
 	}{
-		{"", "init join join-token leave node update cluster context migrate deploy ls rollback stack app git service route autoscale image job network volume secret config rebalance ps run logs exec attach cp top stats port-forward problems history status ui why doctor preflight events notify login logout token provider registry quota certificate whoami ca unlock unlock-key audit backup restore recover daemon version completion"},
+		{"", "init join join-token leave node update cluster context migrate deploy ls rollback stack env app git service route autoscale image job network volume secret config rebalance ps run logs exec attach cp top stats port-forward problems history status ui why doctor preflight events notify login logout token provider registry quota certificate whoami ca unlock unlock-key audit backup restore recover daemon version completion"},
 		{"service|c", "create"},
 		{"service|create|--re", "--read-only --readiness-probe --rebalance --replace-after --replicas --replicas-max-per-node --reserve-cpu --reserve-memory --restart-condition --restart-delay --restart-max-attempts --restart-window"},
 		{"service|create|--mode|", "replicated global replicated-job global-job"},
@@ -225,11 +227,11 @@ func TestHelpIsComplete(t *testing.T) {
 func TestUpdatesAreTriedAgain(t *testing.T) {
 	for _, line := range []string{"service scale -d web=3", "service update -d --env-add B=2 web", "node drain host2", "join-token --rotate worker"} {
 		f := newCluster(t)
-		f.stale = command.UpdateTries - 1
+		f.stale = client.UpdateAttempts - 1
 		if _, stderr, code := f.run(t, strings.Fields(line)...); code != 0 {
 			t.Errorf("%s: exit %d, stderr %q", line, code, stderr)
 		}
-		f.stale = command.UpdateTries
+		f.stale = client.UpdateAttempts
 		if _, stderr, code := f.run(t, strings.Fields(line)...); code != 1 || !strings.Contains(stderr, "update out of sequence") {
 			t.Errorf("%s, for ever: exit %d, stderr %q", line, code, stderr)
 		}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/overlay/check"
+	"shoal/api"
 )
 
 func runWith(t *testing.T, f *fakeServer, args ...string) (code int, stdout, stderr string) {
@@ -18,10 +18,10 @@ func runWith(t *testing.T, f *fakeServer, args ...string) (code int, stdout, std
 
 func TestDoctorExitsWithOneWhenSomethingIsBad(t *testing.T) {
 	f := newFakeServer(t)
-	for level, want := range map[check.Level]int{check.Bad: 1, check.Warn: 0} {
-		d := check.Diagnosis{
-			Nodes:    []check.NodeHealth{{NodeID: "a", Name: "host1", Reached: true}},
-			Findings: []check.NodeFinding{{Node: "host1", Finding: check.Finding{Check: "engine", Level: level, Detail: "d", Remedy: "start it"}}},
+	for level, want := range map[api.Level]int{api.Bad: 1, api.Warn: 0} {
+		d := api.Diagnosis{
+			Nodes:    []api.NodeHealth{{NodeID: "a", Name: "host1", Reached: true}},
+			Findings: []api.NodeFinding{{Node: "host1", Check: "engine", Level: level, Detail: "d", Remedy: "start it"}},
 		}
 		text, err := json.Marshal(d)
 		if err != nil {
@@ -33,7 +33,7 @@ func TestDoctorExitsWithOneWhenSomethingIsBad(t *testing.T) {
 			t.Errorf("%s: exit %d, want %d\n%s%s", level, code, want, out, errs)
 		}
 		code, out, _ = runWith(t, f, "doctor", "--format", "json")
-		var again check.Diagnosis
+		var again api.Diagnosis
 		if err := json.Unmarshal([]byte(out), &again); code != want || err != nil || len(again.Findings) != 1 {
 			t.Errorf("%s as JSON: exit %d, %v\n%s", level, code, err, out)
 		}

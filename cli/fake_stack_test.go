@@ -35,6 +35,14 @@ func (f *fakeServer) serveStacks(w http.ResponseWriter, r *http.Request, path st
 		write(w, all)
 	case r.Method == http.MethodPost && what == "":
 		f.serveDeploy(w, name, body)
+	case what == "inputs":
+		var stored stackspec.StoredInputs
+		for _, s := range f.services {
+			if s.Spec.Labels[stackspec.Label] == name {
+				stored.Running = append(stored.Running, s.Spec)
+			}
+		}
+		write(w, stored)
 	case st == nil:
 		refuse(w, http.StatusNotFound, "stack "+name+" not found")
 	case what == "revisions":
@@ -112,7 +120,7 @@ func (f *fakeServer) deployed(name string, spec stackspec.Spec, rollbackTo uint6
 	st.revisions = append([]stackspec.Revision{{
 		Number: st.Revision, CreatedAt: time.Now().Add(-time.Minute), Current: true, RollbackTo: rollbackTo, Outcome: stackspec.Deployed, Spec: spec,
 	}}, st.revisions...)
-	plan := stackspec.Plan{Stack: name, Revision: st.Revision, Changed: true}
+	plan := stackspec.Plan{Stack: name, Revision: st.Revision, RollbackTo: rollbackTo, Changed: true}
 	for _, s := range spec.Services {
 		id := "id-of-" + s.Name
 		st.Services = append(st.Services, stackspec.Progress{ID: id, Name: s.Name, Desired: 1})

@@ -167,6 +167,10 @@ func (f *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if f.streams != nil && f.streams(w, r, path) {
 		return
 	}
+	if path == api.VersionPath && f.canned["GET "+path] == nil {
+		write(w, api.Version{Version: "2.0.0", State: swarm.LocalNodeStateActive, Role: swarm.NodeRoleManager})
+		return
+	}
 	body := new(bytes.Buffer)
 	_, _ = body.ReadFrom(r.Body)
 	f.mu.Lock()
@@ -206,12 +210,14 @@ func (f *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		write(w, f.tasks)
 	case len(f.canned[key]) > 0:
 		f.serveCanned(w, r, key)
+	case r.Method == http.MethodGet && emptyResponse(path) != "":
+		fmt.Fprint(w, emptyResponse(path))
 	case strings.HasPrefix(path, "/shoal/v1/stacks"):
 		f.serveStacks(w, r, strings.TrimPrefix(path, "/shoal/v1/stacks"), body.Bytes())
 	case strings.HasPrefix(path, "/shoal/v1/join-token/"):
 		write(w, map[string]string{"Token": "SHMTKN-2-" + strings.TrimPrefix(path, "/shoal/v1/join-token/") + "-" + r.URL.Query().Get("expires")})
 	case path == "/shoal/v1/audit":
-		fmt.Fprint(w, `[{"At":"2026-12-18T10:00:00Z","Who":"uid 0","Call":"POST /services/create","What":["put service web"]}]`)
+		fmt.Fprint(w, `[{"At":"2026-12-18T10:00:00Z","Who":"uid 0","Call":"POST /services/create","What":["put service web"],"Action":"created service web"}]`)
 	case path == "/shoal/v1/features" && r.Method == http.MethodPost:
 		fmt.Fprint(w, `{"Level":2}`)
 	case path == "/shoal/v1/features":

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"shoal/cli/command"
-	"shoal/internal/shellword"
+	"shoal/internal/text/shellword"
 )
 
 // habit is a command line that works in a similar tool or in another group, and needs its arguments rearranged here.

@@ -32,7 +32,7 @@ var (
 )
 
 func TestDocumentedCommandsAndFlagsExist(t *testing.T) {
-	root := newShell(Config{}).Root
+	root := withHelp(newShell(Config{}).Root)
 	checked := 0
 	for _, path := range append(manualPages(t), "../docs/alerts.yaml") {
 		for _, line := range documentedCommands(readWrittenPart(t, path)) {
@@ -48,7 +48,7 @@ func TestDocumentedCommandsAndFlagsExist(t *testing.T) {
 }
 
 func TestCommandsAndFlagsInMessagesExist(t *testing.T) {
-	root := newShell(Config{}).Root
+	root := withHelp(newShell(Config{}).Root)
 	checked := 0
 	for _, path := range messageFiles(t) {
 		for _, line := range suggestedCommands(root, readMessages(t, path)) {
@@ -64,7 +64,7 @@ func TestCommandsAndFlagsInMessagesExist(t *testing.T) {
 }
 
 func TestWrongCommandsInMessagesAreFound(t *testing.T) {
-	root := newShell(Config{}).Root
+	root := withHelp(newShell(Config{}).Root)
 	isWrong := func(line string) bool { return checkCommandLine(root, line) != nil }
 	for message, want := range map[string]bool{
 		"create it with 'shoal volume clone', then deploy": true,

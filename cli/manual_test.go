@@ -10,7 +10,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"shoal/cli/compose"
+	"shoal/cli/load/compose"
 )
 
 // manualPages returns the paths of the project's Markdown pages.

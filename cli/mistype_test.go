@@ -6,10 +6,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/api/tasklog"
 )
 
 func TestMistypedCommandsDoNoHarm(t *testing.T) {
@@ -81,18 +82,19 @@ func TestWhyTakesAURL(t *testing.T) {
 func TestLogsSinceDays(t *testing.T) {
 	f := streamServer(t)
 	sent := make(chan string, 1)
-	f.streams = func(_ http.ResponseWriter, r *http.Request, path string) bool {
-		isLogs := isDockerLogs(path)
+	f.streams = func(w http.ResponseWriter, r *http.Request, path string) bool {
+		isLogs := path == tasklog.Path
 		if isLogs {
 			sent <- r.URL.Query().Get("since")
+			serveWebLog(w, r)
 		}
 		return isLogs
 	}
 	if _, stderr, code := f.run(t, "logs", "--since", "1d12h", "web"); code != 0 {
 		t.Fatal(stderr)
 	}
-	seconds, _ := strconv.ParseFloat(<-sent, 64)
-	if ago := time.Since(time.Unix(int64(seconds), 0)).Round(time.Hour); ago != 36*time.Hour {
+	since, _ := time.Parse(time.RFC3339Nano, <-sent)
+	if ago := time.Since(since).Round(time.Hour); ago != 36*time.Hour {
 		t.Errorf("logs start %s ago", ago)
 	}
 }

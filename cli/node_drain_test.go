@@ -44,7 +44,7 @@ func TestDrainWaitsForTheStandbyCopies(t *testing.T) {
 			Name: "data", Ref: "data", Node: "host2", Claimed: true, Services: []string{"db"},
 			Location: volumespec.Location{Storage: volumespec.Storage{Driver: volumespec.Directory}},
 		}}},
-		"GET /shoal/v1/volume-claims": {[]volumespec.ClaimStatus{{Claim: volumespec.Claim{Name: "data", Failover: &volumespec.Failover{}}}}},
+		"GET /shoal/v1/volume-claims": {[]volumespec.ClaimStatus{{Name: "data", Failover: &volumespec.Failover{}}}},
 		"GET /shoal/v1/nodes/node2xxxxxxxxxxxxxxxxxxxxx/maintenance": {
 			status(api.MovableVolume{Refreshing: true}), status(api.MovableVolume{RefreshError: "disk error"}),
 		},

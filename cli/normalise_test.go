@@ -11,7 +11,7 @@ import (
 )
 
 func testTree() *command.Command {
-	return newShell(Config{}).Root
+	return withHelp(newShell(Config{}).Root)
 }
 
 func TestNormalise(t *testing.T) {

@@ -1,22 +1,21 @@
 package cli
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/docker/docker/pkg/stdcopy"
-
 	"shoal/api/stackspec"
+	"shoal/api/tasklog"
 	"shoal/internal/apierr"
 )
 
 // addStack adds a deployed stack with these services.
 func (f *fakeServer) addStack(name string, services ...string) {
-	stack := &fakeStack{Stack: stackspec.Stack{Name: name, Revision: 1, Phase: stackspec.Deployed}}
+	stack := &fakeStack{Name: name, Revision: 1, Phase: stackspec.Deployed}
 	for _, short := range services {
 		full := name + "_" + short
 		f.addService("id-"+full, full, 1).Spec.Labels = map[string]string{stackspec.Label: name}
@@ -38,13 +37,21 @@ func enterProject(t *testing.T, name, content string) {
 	t.Chdir(dir)
 }
 
-// echoLogs makes the log of each service its ID.
+// echoLogs makes the log of each service its name.
 func (f *fakeServer) echoLogs() {
-	f.streams = func(w http.ResponseWriter, _ *http.Request, path string) bool {
-		if !isDockerLogs(path) || !strings.HasPrefix(path, "/services/") {
+	f.streams = func(w http.ResponseWriter, r *http.Request, path string) bool {
+		if path != tasklog.Path {
 			return false
 		}
-		fmt.Fprintf(stdcopy.NewStdWriter(w, stdcopy.Stdout), "2026-11-26T00:00:00.000000000Z  %s\n", strings.Split(path, "/")[2])
+		var lines []tasklog.Line
+		for _, s := range f.services {
+			stack := s.Spec.Labels[stackspec.Label]
+			isInStack := stack != "" && stack == r.URL.Query().Get("stack")
+			if isInStack || slices.Contains([]string{s.ID, s.Spec.Name}, r.URL.Query().Get("service")) {
+				lines = append(lines, tasklog.Line{Source: &tasklog.Source{ID: s.ID}, Text: []byte(s.Spec.Name)})
+			}
+		}
+		writeLog(w, lines...)
 		return true
 	}
 }
@@ -60,7 +67,7 @@ func TestShortServiceNames(t *testing.T) {
 	}{
 		"name in the file":     {dir: "shop", file: "name: staging\n" + services, stacks: map[string][]string{"shop": {"web"}, "staging": {"web"}}, want: "staging_web"},
 		"name of a directory":  {dir: "shop", file: services, stacks: map[string][]string{"shop": {"web"}, "staging": {"web"}}, want: "shop_web"},
-		"only matching stack":  {dir: "src", file: services, stacks: map[string][]string{"shop": {"web", "db"}, "blog": {"web", "cache"}}, want: "shop_web"},
+		"only matching stack":  {dir: "src", file: services, stacks: map[string][]string{"shop": {"web", "db"}, "blog": {"web", "cache"}}, wantErr: "'shop_web'"},
 		"service of that name": {dir: "shop", file: services, stacks: map[string][]string{"shop": {"web"}}, hasNamesake: true, want: "web"},
 		"stack of that name":   {dir: "shop", file: services, stacks: map[string][]string{"shop": {"web"}, "web": {"front"}}, want: "web_front"},
 		"two matching stacks":  {dir: "src", file: services, stacks: map[string][]string{"shop": {"web"}, "staging": {"web"}}, wantErr: "'staging_web'"},
@@ -79,11 +86,38 @@ func TestShortServiceNames(t *testing.T) {
 			}
 			enterProject(t, c.dir, c.file)
 			stdout, stderr, code := f.run(t, "logs", "--raw", "web")
-			got := strings.TrimPrefix(strings.TrimSpace(stdout), "id-")
+			got := strings.TrimSpace(stdout)
 			if got != c.want || (code == 0) != (c.wantErr == "") || !strings.Contains(stderr, c.wantErr) {
 				t.Errorf("exit %d, stdout %q, stderr %q", code, stdout, stderr)
 			}
 		})
+	}
+}
+
+func TestCommandsDefaultToTheStackOfTheProject(t *testing.T) {
+	for _, c := range []struct{ dir, name, logs, rollback string }{
+		{dir: "shop", name: "name: staging", logs: "staging_web", rollback: "staging"},
+		{dir: "shop", logs: "shop_web"},
+		{dir: "src"},
+	} {
+		f := newFakeServer(t)
+		f.echoLogs()
+		f.addStack("shop", "web")
+		f.addStack("staging", "web")
+		enterProject(t, c.dir, c.name+"\nservices: {web: {image: a}}")
+		if stdout, stderr, code := f.run(t, "logs", "--raw"); strings.TrimSpace(stdout) != c.logs || (code == 0) != (c.logs != "") {
+			t.Errorf("%+v: logs: exit %d, %q, %q", c, code, stdout, stderr)
+		}
+		f.run(t, "rollback", "--detach")
+		var rolledBack string
+		for _, request := range f.requests {
+			if before, _, isRollback := strings.Cut(request, "/rollback"); isRollback {
+				rolledBack = filepath.Base(before)
+			}
+		}
+		if rolledBack != c.rollback {
+			t.Errorf("%+v: it rolled back %q", c, rolledBack)
+		}
 	}
 }
 

@@ -21,7 +21,7 @@ func TestCLIReference(t *testing.T) {
 	intro, _, _ := strings.Cut(string(page), marker)
 	var want strings.Builder
 	want.WriteString(intro + marker)
-	writeReference(&want, newShell(Config{}).Root)
+	writeReference(&want, withHelp(newShell(Config{}).Root))
 	if os.Getenv("UPDATE_GOLDEN") != "" {
 		if err := os.WriteFile(path, []byte(want.String()), 0o600); err != nil {
 			t.Fatal(err)

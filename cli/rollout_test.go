@@ -29,7 +29,7 @@ func newCanaryCluster(t *testing.T, phases ...rollout.Phase) *fakeServer {
 	web.Spec.Labels = map[string]string{rollout.CanaryLabel: "1%"}
 	f.runAll(web)
 	f.canned = map[string][]any{"POST /shoal/v1/services/web/promote": {api.UpdateResponse{}}}
-	summary := overview.Service{Progress: stackspec.Progress{Desired: 1}, Available: 1}
+	summary := overview.Service{Desired: 1, Available: 1}
 	f.canned["GET /shoal/v1/overview"] = []any{overview.Overview{Services: []overview.Service{summary}}}
 	f.streams = func(w http.ResponseWriter, _ *http.Request, path string) bool {
 		f.mu.Lock()

@@ -1,15 +1,14 @@
 package cli
 
 import (
-	"bytes"
-	"io"
-	"net/http"
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"shoal/api/stackspec"
 )
 
-func TestDeployFromACheckoutToAManagerWithoutCommits(t *testing.T) {
+func TestDeployFromACheckoutSendsItsCommit(t *testing.T) {
 	file := volumeFile(t, "{}")
 	git := exec.CommandContext(t.Context(), "sh", "-ec", "git init -q; git add .; git -c user.name=test -c user.email=test@example.com commit -qm first")
 	git.Dir = filepath.Dir(file)
@@ -17,18 +16,12 @@ func TestDeployFromACheckoutToAManagerWithoutCommits(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	f := newCluster(t)
-	refused := 0
-	f.streams = func(w http.ResponseWriter, r *http.Request, _ string) bool {
-		body, _ := io.ReadAll(r.Body)
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		hasCommit := bytes.Contains(body, []byte(`"Commit"`))
-		if hasCommit {
-			refused++
-			refuse(w, http.StatusBadRequest, `invalid JSON: json: unknown field "Commit"`)
-		}
-		return hasCommit
+	if _, stderr, code := f.run(t, "stack", "deploy", "-d", "-c", file, "shop"); code != 0 {
+		t.Fatalf("exit %d, stderr %q", code, stderr)
 	}
-	if _, stderr, code := f.run(t, "stack", "deploy", "-d", "-c", file, "shop"); code != 0 || len(f.stacks) != 1 || refused != 1 {
-		t.Errorf("exit %d after %d refusals, stderr %q", code, refused, stderr)
+	var sent stackspec.Deploy
+	f.body(t, "POST /shoal/v1/stacks/shop", &sent)
+	if sent.Commit.Subject != "first" {
+		t.Errorf("sent the commit %+v", sent.Commit)
 	}
 }

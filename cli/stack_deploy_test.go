@@ -43,6 +43,19 @@ func TestStackDeploy(t *testing.T) {
 	}
 }
 
+func TestAPlanNeedsTheBuildContext(t *testing.T) {
+	f := newCluster(t)
+	enterProject(t, "shop", "services: {web: {image: 'web:1', build: missing}}")
+	for _, line := range []string{"deploy --dry-run shop", "stack plan shop"} {
+		if _, stderr, code := f.run(t, strings.Fields(line)...); code != 1 || !strings.Contains(stderr, "compose.yaml:1: services.web.build: ") {
+			t.Errorf("%s: exit %d, %q", line, code, stderr)
+		}
+	}
+	if _, stderr, code := f.run(t, "deploy", "--dry-run", "--no-build", "shop"); code != 0 {
+		t.Errorf("--no-build: exit %d, %q", code, stderr)
+	}
+}
+
 // Over SSH, each request costs a round trip.
 func TestUnchangedDeployMakesFewRequests(t *testing.T) {
 	f := newCluster(t)

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"bytes"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -22,35 +20,14 @@ func volumeFile(t *testing.T, volume string) string {
 	return path
 }
 
-func TestDeployToManagerWithoutVolumes(t *testing.T) {
-	f := newCluster(t)
-	f.streams = func(w http.ResponseWriter, r *http.Request, _ string) bool {
-		body, _ := io.ReadAll(r.Body)
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		for _, field := range []string{`"Claims"`, `"ExternalVolumes"`} {
-			if bytes.Contains(body, []byte(field)) {
-				refuse(w, http.StatusBadRequest, "invalid JSON: json: unknown field "+field)
-				return true
-			}
-		}
-		return false
-	}
-	if _, stderr, code := f.run(t, "stack", "deploy", "-d", "-c", volumeFile(t, "{x-claim: {}}"), "shop"); code != 1 || !strings.Contains(stderr, "shoal cluster finalize") || len(f.stacks) > 0 {
-		t.Errorf("with a claim: exit %d, stderr %q", code, stderr)
-	}
-	if _, stderr, code := f.run(t, "stack", "deploy", "-d", "-c", volumeFile(t, "{external: true}"), "shop"); code != 0 || len(f.stacks) != 1 {
-		t.Errorf("with an external volume: exit %d, stderr %q", code, stderr)
-	}
-}
-
 func TestExportHasTheStacksClaims(t *testing.T) {
 	f := newCluster(t)
 	if _, stderr, code := f.run(t, "stack", "deploy", "-d", "-c", volumeFile(t, "{x-claim: {size: 1G}}"), "shop"); code != 0 {
 		t.Fatal(stderr)
 	}
 	f.canned = map[string][]any{"GET /shoal/v1/volume-claims": {[]volumespec.ClaimStatus{
-		{Claim: volumespec.Claim{Name: "shop_data", Size: 2 << 30, Labels: map[string]string{stackspec.Label: "shop"}}},
-		{Claim: volumespec.Claim{Name: "unrelated"}},
+		{Name: "shop_data", Size: 2 << 30, Labels: map[string]string{stackspec.Label: "shop"}},
+		{Name: "unrelated"},
 	}}}
 	for _, verb := range []string{"get", "export"} {
 		stdout, stderr, code := f.run(t, "stack", verb, "shop")
@@ -62,9 +39,9 @@ func TestExportHasTheStacksClaims(t *testing.T) {
 
 func TestDeployFailsIfItsDiskDoesNotGrow(t *testing.T) {
 	const refusal = "deploy again with the former size, 400MiB"
-	disk := &volumespec.DiskStatus{Disk: volumespec.Disk{Capacity: 400 << 20}, Resizing: true, ResizeError: "over quota"}
+	disk := &volumespec.DiskStatus{Capacity: 400 << 20, Resizing: true, ResizeError: "over quota"}
 	claim := volumespec.ClaimStatus{
-		Claim:   volumespec.Claim{Name: "data"},
+		Name:    "data",
 		Volumes: []volumespec.Volume{{Ref: "data", Location: volumespec.Location{Size: 1 << 30}, Disk: disk}},
 	}
 	for name, c := range map[string]struct {
@@ -90,7 +67,7 @@ func TestDeployFailsIfItsDiskDoesNotGrow(t *testing.T) {
 			"POST /shoal/v1/volumes/data/resize": {struct{}{}},
 		}
 		if c.isUnlisted {
-			delete(f.canned, "GET /shoal/v1/volume-claims")
+			f.canned["GET /shoal/v1/volume-claims"] = []any{http.StatusForbidden}
 		}
 		_, stderr, code := f.run(t, "stack", "deploy", "-c", volumeFile(t, "{x-claim: {size: 1G}}"), "shop")
 		isMentioned := strings.Contains(stderr, "volume data")

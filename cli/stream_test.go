@@ -3,6 +3,7 @@ package cli
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -16,9 +17,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"shoal/cli/command"
@@ -34,12 +35,13 @@ func streamServer(t *testing.T) *fakeServer {
 	f := newFakeServer(t)
 	f.addService("service1xxxxxxxxxxxxxxxxx", "web", 1)
 	f.streams = func(w http.ResponseWriter, r *http.Request, path string) bool {
-		if path == "/tasks/"+logTask {
-			write(w, swarm.Task{ID: logTask, ServiceID: "service1xxxxxxxxxxxxxxxxx", Slot: 1})
+		if path == tasklog.Path {
+			serveWebLog(w, r)
 			return true
 		}
-		if isDockerLogs(path) {
-			serveLogs(w, r, path)
+		if path == "/containers/web.1/logs" {
+			fmt.Fprint(stdcopy.NewStdWriter(w, stdcopy.Stdout), "hello world\n")
+			fmt.Fprintf(stdcopy.NewStdWriter(w, stdcopy.Stderr), "oops tail=%s\n", r.URL.Query().Get("tail"))
 			return true
 		}
 		return serveContainer(w, r, path)
@@ -47,19 +49,28 @@ func streamServer(t *testing.T) *fakeServer {
 	return f
 }
 
-// isDockerLogs leaves out /shoal/v1/logs, as a daemon of version 1.1 does.
-func isDockerLogs(path string) bool { return strings.HasSuffix(path, "/logs") && path != tasklog.Path }
+func serveWebLog(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Query().Get("service") == "none" {
+		writeLog(w)
+		return
+	}
+	source := &tasklog.Source{
+		ID: "c1", Service: "web", ServiceID: "service1xxxxxxxxxxxxxxxxx", Slot: 1, TaskID: logTask,
+		Node: "host1", NodeID: "node1xxxxxxxxxxxxxxxxxxxxx", Details: "a=b",
+	}
+	at := time.Date(2026, 11, 26, 0, 0, 0, 0, time.UTC)
+	writeLog(w, tasklog.Line{Source: source, Time: at, Text: []byte("hello world")},
+		tasklog.Line{Source: source, Time: at, Stderr: true, Text: []byte("oops tail=" + cmp.Or(r.URL.Query().Get("tail"), "all"))})
+}
 
-func serveLogs(w http.ResponseWriter, r *http.Request, path string) {
-	stamp, details := "", ""
-	if r.URL.Query().Get("timestamps") != "" {
-		stamp = "2026-11-26T00:00:00.000000000Z "
+// writeLog responds with a whole log. Without lines, nothing was found.
+func writeLog(w io.Writer, lines ...tasklog.Line) {
+	var encoder tasklog.Encoder
+	var data []byte
+	for _, line := range lines {
+		data = encoder.AppendLine(data, line)
 	}
-	if r.URL.Query().Get("details") != "" && strings.HasPrefix(path, "/services") {
-		details = "a=b,com.docker.swarm.node.id=node1xxxxxxxxxxxxxxxxxxxxx,com.docker.swarm.service.id=service1xxxxxxxxxxxxxxxxx,com.docker.swarm.task.id=" + logTask + " "
-	}
-	fmt.Fprintf(stdcopy.NewStdWriter(w, stdcopy.Stdout), "%s%shello world\n", stamp, details)
-	fmt.Fprintf(stdcopy.NewStdWriter(w, stdcopy.Stderr), "%s%soops tail=%s\n", stamp, details, r.URL.Query().Get("tail"))
+	_, _ = w.Write(tasklog.AppendRecord(data, tasklog.Record{End: &tasklog.End{Found: len(lines) > 0}}))
 }
 
 func serveContainer(w http.ResponseWriter, r *http.Request, path string) bool {

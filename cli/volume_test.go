@@ -43,10 +43,11 @@ func newVolumeCluster(t *testing.T) *fakeServer {
 		ID: "dbid", Name: "db", Ref: "db", Phase: volumespec.Ready, Node: "host1", Class: "local", Claimed: true, Services: []string{"web"},
 		Location: volumespec.Location{Size: 20 << 30}, Used: new(int64(3 << 20)), StandbyAt: now.Add(-time.Hour), StandbyNode: "host2",
 	}
-	claim := volumespec.ClaimStatus{ID: "claimid", Version: 7, Volumes: []volumespec.Volume{db}, Claim: volumespec.Claim{
+	claim := volumespec.ClaimStatus{
+		ID: "claimid", Version: 7, Volumes: []volumespec.Volume{db},
 		Name: "db", Class: "local", Access: volumespec.Many, Labels: map[string]string{"a": "1"}, Snapshots: &volumespec.Schedule{Every: time.Hour, Keep: 2},
-	}}
-	fresh := volumespec.ClaimStatus{ID: "freshid", Claim: volumespec.Claim{Name: "fresh", Class: "fast"}}
+	}
+	fresh := volumespec.ClaimStatus{ID: "freshid", Name: "fresh", Class: "fast"}
 	f := newCluster(t)
 	f.canned = map[string][]any{
 		"GET /shoal/v1/volumes": {[]volumespec.Volume{
@@ -59,7 +60,7 @@ func newVolumeCluster(t *testing.T) *fakeServer {
 		"GET /shoal/v1/volume-claims":       {[]volumespec.ClaimStatus{claim, fresh}},
 		"GET /shoal/v1/volume-claims/db":    {claim},
 		"GET /shoal/v1/volume-claims/fresh": {fresh},
-		"GET /shoal/v1/volume-classes":      {[]volumespec.Class{{Name: "fast", Storage: volumespec.Storage{Driver: volumespec.XFS}, Constraints: []string{"a==b"}}}},
+		"GET /shoal/v1/volume-classes":      {[]volumespec.Class{{Name: "fast", Driver: volumespec.XFS, Constraints: []string{"a==b"}}}},
 		"GET /shoal/v1/volume-settings":     {volumespec.Settings{}},
 		"GET /shoal/v1/volume-snapshots":    {[]volumespec.Snapshot{{Name: "b", Volume: "db"}, {Name: "a", Volume: "db"}}},
 		"POST /shoal/v1/volume-backups":     {[]volumespec.Backup{{ID: "b1", Volume: "db"}, {ID: "b2", Volume: "other"}}},
@@ -291,21 +292,6 @@ func TestVolumeOperationIsAwaited(t *testing.T) {
 	}
 }
 
-func TestClassMoveOnAnOlderLeaderAdvisesAnUpgrade(t *testing.T) {
-	f := newCluster(t)
-	f.streams = func(w http.ResponseWriter, _ *http.Request, path string) bool {
-		if !strings.HasSuffix(path, "/move") {
-			return false
-		}
-		refuse(w, http.StatusBadRequest, `invalid JSON: json: unknown field "Class"`)
-		return true
-	}
-	_, stderr, code := f.run(t, "volume", "move", "db", "--class", "fast")
-	if code != 1 || !strings.Contains(stderr, "upgrade all managers") {
-		t.Errorf("exit %d, stderr %q", code, stderr)
-	}
-}
-
 func TestRemovalOfARemovedStackPointsToItsPlainVolumes(t *testing.T) {
 	f := newCluster(t)
 	_, stderr, code := f.run(t, "stack", "rm", "--volumes", "nosuch")
@@ -330,7 +316,7 @@ func TestDrainWithData(t *testing.T) {
 }
 
 func TestNodeRemovalListsItsData(t *testing.T) {
-	on := volumespec.Location{NodeID: "node2xxxxxxxxxxxxxxxxxxxxx", Storage: volumespec.Storage{Driver: volumespec.Docker}}
+	on := volumespec.Location{NodeID: "node2xxxxxxxxxxxxxxxxxxxxx", Driver: volumespec.Docker}
 	f := newCluster(t)
 	f.canned = map[string][]any{
 		"GET /shoal/v1/volumes": {
@@ -403,14 +389,14 @@ func TestDrainWarnsAboutVolumesThatStay(t *testing.T) {
 
 func TestDiskOutput(t *testing.T) {
 	disk := volumespec.DiskStatus{
-		Disk: volumespec.Disk{Handle: "1"}, Volume: "db", Phase: volumespec.Ready,
+		Handle: "1", Volume: "db", Phase: volumespec.Ready,
 		Attachments: []volumespec.AttachmentStatus{{Node: "host1", State: volumespec.Mounted}},
 	}
-	class := volumespec.Class{Name: "cloud", Storage: volumespec.Storage{Driver: volumespec.CSI, Plugin: "hcloud"}, Fence: volumespec.FenceDetach}
+	class := volumespec.Class{Name: "cloud", Driver: volumespec.CSI, Plugin: "hcloud", Fence: volumespec.FenceDetach}
 	f := newCluster(t)
 	f.canned = map[string][]any{
 		"GET /shoal/v1/volume-classes":             {[]volumespec.Class{class}},
-		"GET /shoal/v1/volume-classes/cloud/disks": {[]volumespec.DiskStatus{{Disk: volumespec.Disk{Handle: "2"}}, disk}},
+		"GET /shoal/v1/volume-classes/cloud/disks": {[]volumespec.DiskStatus{{Handle: "2"}, disk}},
 		"GET /shoal/v1/volumes":                    {[]volumespec.Volume{{ID: "id1", Name: "db", Phase: volumespec.Trashed, Disk: &disk}}},
 		"DELETE /shoal/v1/volumes/db":              {struct{}{}},
 	}

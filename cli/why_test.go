@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"shoal/api"
 
-	"shoal/cli/format"
+	"github.com/google/go-cmp/cmp"
 )
 
 const whyAnswer = `{"Kind":"task","ID":"t1","Name":"web.1.t1","State":"failed","DesiredState":"shutdown","Cause":"it failed","Evidence":["exit"],"Fix":"a","Fixes":["a","b"],` +
@@ -17,7 +17,7 @@ func TestWhyPrintsAllThatTheManagerSays(t *testing.T) {
 	f := newCluster(t)
 	f.why["web.1"] = whyAnswer
 	stdout, _, code := f.run(t, "why", "--format", "json", "web.1")
-	var sent, got format.Why
+	var sent, got api.Why
 	if err := json.Unmarshal([]byte(whyAnswer), &sent); err != nil { //nolint:musttag // named as in the API
 		t.Fatal(err)
 	}

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"shoal/api/route"
-	"shoal/internal/httperr"
-	"shoal/internal/wire"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/wire"
 	"shoal/manager/api"
 	"shoal/manager/authz"
-	"shoal/manager/ca"
-	"shoal/manager/rbac"
+	"shoal/manager/controller/ca"
+	"shoal/manager/plan/rbac"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/id"
-	"shoal/manager/internal/rules/audit"
+	"shoal/manager/plan/audit"
 	"shoal/raftstore/state"
 )
 
@@ -69,7 +69,7 @@ func hasEffect(c state.Change) bool { return c.Kind() != state.KindRequest }
 func whatOf(v *state.View, changes []state.Change) (what []string) {
 	for _, c := range changes {
 		switch c.Kind() {
-		case state.KindRequest, state.KindAudit, state.KindRevision, state.KindStackRevision, state.KindReleaseContent, state.KindUsedIDToken:
+		case state.KindRequest, state.KindAudit, state.KindRevision, state.KindStackRevision, state.KindKeptInputs, state.KindReleaseContent, state.KindUsedIDToken:
 			continue // these come with others
 		default:
 		}

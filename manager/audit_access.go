@@ -9,12 +9,12 @@ import (
 	"slices"
 	"time"
 
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/noderpc"
-	"shoal/manager/internal/rules/audit"
-	"shoal/manager/query"
-	"shoal/manager/rbac"
+	"shoal/manager/plan/audit"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/rbac"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
@@ -118,11 +118,11 @@ func (recent recentAccesses) add(a queuedAccess) (_ state.Audit, isNew bool) {
 	return record, true
 }
 
-// deliver retries until the record is stored, or the leader turns out to be too old for it.
+// deliver retries until the record is stored.
 func (l *accessLog) deliver(ctx context.Context, record state.Audit) {
 	for {
 		err := l.send(ctx, record)
-		if err == nil || noderpc.IsUnsupported(err) || backoff.Pause(ctx, time.Second) != nil {
+		if err == nil || backoff.Pause(ctx, time.Second) != nil {
 			return
 		}
 	}
@@ -159,9 +159,6 @@ func planAccess(v *state.View, record state.Audit) []state.Change {
 	isDuplicate := isStored && (isAttempt(record) || slices.Equal(stored.What, record.What))
 	if isDuplicate { // the response to an earlier delivery was lost
 		return nil
-	}
-	if !v.HasLevel(state.LevelTimeline) {
-		record = state.Audit{ID: record.ID, Who: record.Who, Call: record.Call, What: record.What}
 	}
 	if isStored {
 		record.Meta = stored.Meta

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"shoal/api/timeline"
-	"shoal/manager/internal/rules/audit"
+	"shoal/manager/plan/audit"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
 
-func TestAccessesDisplaceNoChangeAndNeedNoNewLevel(t *testing.T) {
-	cluster := &state.Cluster{FeatureLevel: state.LevelTimeline - 1}
+func TestAccessesDisplaceNoChange(t *testing.T) {
+	cluster := &state.Cluster{FeatureLevel: state.Level}
 	cluster.ID = "cluster"
 	store := statetest.New(cluster, &state.Audit{ID: "0", Call: "POST /services/create"})
 	for i := range audit.MaxAccesses + 5 {
@@ -23,7 +23,7 @@ func TestAccessesDisplaceNoChangeAndNeedNoNewLevel(t *testing.T) {
 	}
 	v := store.View()
 	oldest := audit.Accesses(v)[0]
-	if v.AuditCount() != audit.MaxAccesses+1 || oldest.ID != "100005" || state.Put(oldest).Needs() != 1 {
+	if v.AuditCount() != audit.MaxAccesses+1 || oldest.ID != "100005" {
 		t.Errorf("%d records, the oldest access is %+v", v.AuditCount(), oldest)
 	}
 	if changes := planAccess(v, *oldest); len(changes) > 0 {

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"shoal/manager/authz"
-	"shoal/manager/internal/rules/audit"
+	"shoal/manager/plan/audit"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

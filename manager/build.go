@@ -3,7 +3,7 @@ package manager
 import (
 	"net/http"
 
-	"shoal/manager/internal/controllers/builds"
+	"shoal/manager/remote/builds"
 )
 
 // Build has a node build an image for a client. It returns an error only before the response has begun.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"shoal/internal/noderpc"
+	"shoal/core/noderpc"
 )
 
 const pathIndex = "/rpc/index"

@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"testing"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

@@ -10,20 +10,17 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/metric"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager/api"
-	"shoal/manager/ca"
 	"shoal/manager/controller"
-	"shoal/manager/dispatcher"
-	"shoal/manager/image"
-	"shoal/manager/internal/leader"
-	"shoal/manager/internal/remote/witness"
-	"shoal/manager/internal/replication/census"
-	"shoal/manager/internal/replication/consistency"
-	"shoal/manager/internal/replication/membership"
-	"shoal/manager/internal/replication/quorum"
-	"shoal/manager/internal/replication/statebackup"
-	"shoal/manager/top"
+	"shoal/manager/controller/ca"
+	"shoal/manager/leader"
+	"shoal/manager/remote/image"
+	"shoal/manager/remote/quorum"
+	"shoal/manager/remote/top"
+	"shoal/manager/remote/witness"
+	"shoal/manager/replication"
+	"shoal/manager/task/dispatcher"
 	"shoal/raftstore/state"
 )
 
@@ -36,14 +33,14 @@ func (m *Manager) compose() (err error) {
 	m.accesses = &accessLog{local: m.local, client: m.toLeader.client, waiting: make(chan queuedAccess, maxWaitingAccesses)}
 	m.nodes = newNodeClient(m.local, m.accesses.add, m.toLeader.catchUp)
 	m.levels = &levels{m.local, m.nodes}
-	m.membership = membership.New(membership.Config{
+	m.membership = replication.New(replication.Config{
 		NodeID: m.nodeID, Store: m.store, Nodes: m.nodes.byAddr, CheckLevel: m.levels.checkLevel, Log: m.log,
 		// The dispatcher does not exist yet.
 		Missing: func(nodeID string) bool { return m.dispatcher.Missing(nodeID) },
 		Found:   func(nodeID string) { m.dispatcher.Found(nodeID) },
 	})
-	m.backups = &statebackup.Backups{Store: m.store, Dir: m.cfg.BackupDir, Log: m.log}
-	m.comparison, err = consistency.New(consistency.Config{
+	m.backups = &replication.Backups{Store: m.store, Dir: m.cfg.BackupDir, Log: m.log}
+	m.comparison, err = replication.NewComparison(replication.ComparisonConfig{
 		NodeID: m.nodeID, Store: m.store, Client: m.toLeader.client, Log: m.log, Registerer: m.cfg.Registerer,
 	})
 	if err != nil {
@@ -68,7 +65,7 @@ func (m *Manager) compose() (err error) {
 		return err
 	}
 	m.bindRoutes()
-	return metric.Register(m.cfg.Registerer, census.New(census.Config{View: m.store.View, Voters: m.quorum.Count, BackedUpAt: m.backups.UpToDateAt}))
+	return metric.Register(m.cfg.Registerer, replication.NewCensus(replication.CensusConfig{View: m.store.View, Voters: m.quorum.Count, BackedUpAt: m.backups.UpToDateAt}))
 }
 
 // composeLeader creates the API and the controllers, and adds those that need Raft, sessions or the CA.
@@ -76,7 +73,7 @@ func (m *Manager) composeLeader(store apiStore) (err error) {
 	containers := witness.Witness{Tail: m.nodes.logs.Tail, Inspect: m.nodes.inspectContainer, NodeName: m.nodeName}
 	m.leader, err = leader.New(leader.Config{
 		Store: m.store, Agent: m.nodes.volumeAgent, Usage: top.NewNodes(m.nodes.byID).Report, Tail: containers.TailWithHealth,
-		HostNetworks: m.nodes.hostNetworks, Suspended: m.dispatcher.Suspended, LeaderProblems: m.toLeader.problems,
+		HostNetworks: m.nodes.hostNetworks, Suspended: m.dispatcher.Suspended,
 		StateDiffers: m.comparison.Differs, Log: m.log, Registerer: m.cfg.Registerer,
 	}, api.Config{
 		Store: store, Linearizable: store.Linearizable, Record: store.record,

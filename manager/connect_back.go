@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/apierr"
-	"shoal/internal/wire"
+	"shoal/internal/net/wire"
 	"shoal/manager/authz"
 )
 

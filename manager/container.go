@@ -5,10 +5,10 @@ import (
 	"io"
 	"net/url"
 
-	"shoal/manager/logs"
-	"shoal/manager/query"
-	"shoal/manager/relay"
-	"shoal/manager/watch"
+	"shoal/manager/plan/query"
+	"shoal/manager/remote/logs"
+	"shoal/manager/remote/relay"
+	"shoal/manager/remote/watch"
 )
 
 // Locate finds the container that ref names, wherever it runs, as far as this

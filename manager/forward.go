@@ -12,10 +12,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/internal/httperr"
+	types "shoal/api"
+	"shoal/core/apiversion"
 	"shoal/internal/id"
 	"shoal/internal/limit"
-	"shoal/internal/wire"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/wire"
 	"shoal/manager/api"
 	"shoal/manager/authz"
 )
@@ -43,7 +45,7 @@ var errNoLeader = errors.New("rpc error: code = Unknown desc = The swarm does no
 
 var (
 	errStopping = errors.New("this manager is shutting down and did not apply the request: retry on another manager")
-	errUnknown  = errors.New("the leader was lost before it responded, so the request may or may not be applied; check the result before retrying, or retry with the same " + api.RequestHeader)
+	errUnknown  = errors.New("the leader was lost before it responded, so the request may or may not be applied; check the result before retrying, or retry with the same " + types.RequestHeader)
 )
 
 // leadership is where the leader is; raftstore.Store in production.
@@ -77,10 +79,10 @@ func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		if r.Header.Get(api.RequestHeader) == "" {
-			r.Header.Set(api.RequestHeader, id.New())
+		if r.Header.Get(types.RequestHeader) == "" {
+			r.Header.Set(types.RequestHeader, id.New())
 		} else { // who names a request may have sent it to another manager before
-			r.Header.Set(api.RepeatedHeader, "1")
+			r.Header.Set(types.RepeatedHeader, "1")
 		}
 	}
 	deadline := time.NewTimer(leaderWait)
@@ -103,7 +105,7 @@ func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 				return
 			}
 			if unknown = unknown || out.unknown; unknown {
-				r.Header.Set(api.RepeatedHeader, "1")
+				r.Header.Set(types.RepeatedHeader, "1")
 			}
 		}
 		select {
@@ -192,7 +194,7 @@ func (f *forwarder) try(out *attempt, r *http.Request, body []byte, leader, addr
 func (f *forwarder) relay(out *attempt, r *http.Request, addr string) {
 	r.RequestURI = ""
 	r.URL.Scheme, r.URL.Host = "https", addr
-	r.URL.Path = f.prefix + "/v" + api.Version(r) + r.URL.Path
+	r.URL.Path = f.prefix + "/v" + apiversion.Version(r) + r.URL.Path
 	r.URL.RawPath = ""
 	r.Host = addr
 	authz.CallerOf(r.Context()).SetHeader(r.Header)

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/manager/api"
+	"shoal/api"
 )
 
 // council is a leadership that a test moves around.

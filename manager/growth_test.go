@@ -8,10 +8,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"shoal/manager/allocator"
-	"shoal/manager/orchestrator"
-	"shoal/manager/reaper"
-	"shoal/manager/scheduler"
+	"shoal/manager/task/allocator"
+	"shoal/manager/task/orchestrator"
+	"shoal/manager/task/reaper"
+	"shoal/manager/task/scheduler"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

@@ -16,8 +16,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"shoal/internal/historytest"
+	"shoal/internal/test/historytest"
 	"shoal/manager/api"
+	"shoal/manager/plan/query"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
@@ -53,7 +54,7 @@ func newTriangle(t *testing.T) *triangle {
 		ok(t, err)
 		doors := apiStore{s.store, log}
 		a, err := api.New(api.Config{
-			Store: doors, Linearizable: doors.Linearizable, Log: log, Peers: func() []api.Peer { return nil },
+			Store: doors, Linearizable: doors.Linearizable, Log: log, Peers: func() []query.Peer { return nil },
 			Tokens: func(*state.View) (string, string) { return "", "" },
 		})
 		ok(t, err)

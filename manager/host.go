@@ -8,11 +8,11 @@ import (
 	"net/http"
 	"syscall"
 
-	"shoal/api/assignment"
 	"shoal/api/stackspec"
+	"shoal/core/assignment"
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
-	"shoal/internal/noderpc"
-	"shoal/manager/image"
+	"shoal/manager/remote/image"
 	"shoal/raftstore/state"
 )
 

@@ -7,9 +7,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"shoal/internal/noderpc"
-	"shoal/manager/allocator"
-	"shoal/manager/binding"
+	"shoal/core/noderpc"
+	"shoal/manager/task/allocator"
+	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
 )
 

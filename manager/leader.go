@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"shoal/internal/tick"
-	"shoal/manager/allocator"
-	"shoal/manager/dispatcher"
+	"shoal/manager/task/allocator"
+	"shoal/manager/task/dispatcher"
 	"shoal/raftstore/state"
 )
 
@@ -14,6 +14,9 @@ import (
 // fails is restarted while the others continue.
 func (m *Manager) lead(ctx context.Context) error {
 	if err := m.found(ctx); err != nil {
+		return err
+	}
+	if err := m.levels.migrate(ctx); err != nil {
 		return err
 	}
 	if err := m.backups.EnsureKey(ctx); err != nil {

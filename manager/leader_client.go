@@ -10,12 +10,11 @@ import (
 	"net/url"
 	"sync/atomic"
 
-	"shoal/api"
 	"shoal/api/route"
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
-	"shoal/internal/noderpc"
 	"shoal/manager/authz"
-	"shoal/manager/dispatcher"
+	"shoal/manager/task/dispatcher"
 	"shoal/raftstore"
 )
 
@@ -44,24 +43,6 @@ func (c *leaderClient) forwardBatch(ctx context.Context, batch dispatcher.Batch)
 		return answer, apierr.Unavailable("report to the leader: %v", err)
 	}
 	return answer, nil
-}
-
-// problems returns the leader's list, or nothing without a leader.
-func (c *leaderClient) problems(ctx context.Context) ([]api.Problem, error) {
-	leader, addr, _ := c.store.Leader()
-	if leader == "" || leader == c.nodeID {
-		return nil, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, noderpc.CallTime)
-	defer cancel()
-	problems, err := noderpc.Call[[]api.Problem](ctx, c.client.Do, noderpc.Get(addr, pathProblems), maxReportBytes)
-	switch {
-	case noderpc.IsUnsupported(err):
-		return nil, apierr.Precondition("the leader does not list problems: upgrade shoal on %s", c.nodeName(leader))
-	case err != nil:
-		return nil, apierr.Unavailable("ask the leader for problems: %v", err)
-	}
-	return problems, nil
 }
 
 // call has the leader answer a call of the API.

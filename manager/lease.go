@@ -3,10 +3,10 @@ package manager
 import (
 	"net/http"
 
-	"shoal/api/assignment"
 	"shoal/api/route"
+	"shoal/core/assignment"
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
-	"shoal/internal/noderpc"
 	"shoal/manager/authz"
 )
 

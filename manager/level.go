@@ -11,9 +11,10 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/noderpc"
 	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
@@ -59,7 +60,7 @@ func (l *levels) raiseLevel(ctx context.Context) error {
 }
 
 // agree asks all managers what they run, and writes down what follows.
-func (l *levels) agree(ctx context.Context, store controller.Store, atOnce bool) ([]NodeRelease, error) {
+func (l *levels) agree(ctx context.Context, store controller.Store, atOnce bool) ([]api.NodeRelease, error) {
 	said := l.releases(ctx, l.store.View())
 	return said, store.Update(ctx, func(v *state.View) ([]state.Change, error) {
 		return planLevel(v, said, l.own(), time.Now(), atOnce), nil
@@ -78,7 +79,7 @@ func (l *levels) tryOut(ctx context.Context) error {
 	})
 }
 
-func (l *levels) own() Release { return Release{Version: l.cfg.Version, Level: l.cfg.Level} }
+func (l *levels) own() api.Release { return api.Release{Version: l.cfg.Version, Level: l.cfg.Level} }
 
 func isManager(n *state.Node) bool {
 	return n.Spec.Role == swarm.NodeRoleManager || n.CurrentRole() == swarm.NodeRoleManager
@@ -87,7 +88,7 @@ func isManager(n *state.Node) bool {
 // planLevel raises the cluster's feature level to that of its oldest manager, at
 // once or when that has been so for finalizeAfter. A manager that does not answer
 // may be of any level.
-func planLevel(v *state.View, said []NodeRelease, own Release, now time.Time, atOnce bool) []state.Change {
+func planLevel(v *state.View, said []api.NodeRelease, own api.Release, now time.Time, atOnce bool) []state.Change {
 	c := v.Cluster()
 	lowest, known := own.Level, map[string]bool{}
 	for _, n := range said {
@@ -107,9 +108,6 @@ func planLevel(v *state.View, said []NodeRelease, own Release, now time.Time, at
 	case !all:
 	case atOnce || !c.FeatureReadyAt.IsZero() && now.Sub(c.FeatureReadyAt) >= finalizeAfter:
 		next.FeatureLevel, next.FeatureVersion, next.FeatureReadyAt = lowest, own.Version, time.Time{}
-		if c.CurrentLevel() < state.LevelCapabilities {
-			next.CapabilitiesSince = now.UTC().Round(0)
-		}
 	case c.FeatureReadyAt.IsZero():
 		next.FeatureReadyAt = now.UTC().Round(0)
 	}
@@ -120,10 +118,10 @@ func planLevel(v *state.View, said []NodeRelease, own Release, now time.Time, at
 }
 
 // releases asks every manager what it runs.
-func (l *levels) releases(ctx context.Context, v *state.View) (list []NodeRelease) {
+func (l *levels) releases(ctx context.Context, v *state.View) (list []api.NodeRelease) {
 	managers := slices.DeleteFunc(slices.Collect(v.Nodes()), func(n *state.Node) bool { return !isManager(n) })
 	for i, r := range noderpc.Each(ctx, noderpc.Fanout[*state.Node]{Nodes: managers}, l.releaseOf) {
-		list = append(list, NodeRelease{ID: managers[i].ID, Hostname: managers[i].Description.Hostname, Release: r.Value})
+		list = append(list, api.NodeRelease{ID: managers[i].ID, Hostname: managers[i].Description.Hostname, Release: r.Value})
 		if r.Err != nil {
 			list[i].Err = r.Err.Error()
 		}
@@ -131,16 +129,20 @@ func (l *levels) releases(ctx context.Context, v *state.View) (list []NodeReleas
 	return list
 }
 
-func (l *levels) releaseOf(ctx context.Context, n *state.Node) (r Release, err error) {
+func (l *levels) releaseOf(ctx context.Context, n *state.Node) (r api.Release, err error) {
 	if n.ID == l.nodeID {
 		return l.own(), nil
 	}
 	if l.nodes.byAddr == nil {
 		return r, fmt.Errorf("cannot contact node %s: %w", n.ID, errdefs.ErrUnavailable)
 	}
+	return askRelease(ctx, l.nodes.byAddr, n)
+}
+
+func askRelease(ctx context.Context, transport http.RoundTripper, n *state.Node) (api.Release, error) {
 	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
 	defer cancel()
-	r, err = noderpc.Call[Release](ctx, l.nodes.byAddr.RoundTrip, noderpc.Get(n.DialAddr(), PathLevel), 1<<10)
+	r, err := noderpc.Call[api.Release](ctx, transport.RoundTrip, noderpc.Get(n.DialAddr(), PathLevel), 1<<10)
 	switch {
 	case noderpc.IsUnreachable(err):
 		err = fmt.Errorf("node %s is unreachable at %s: %w: %w", n.ID, n.Addr, err, errdefs.ErrUnavailable)
@@ -154,7 +156,7 @@ func (l *levels) releaseOf(ctx context.Context, n *state.Node) (r Release, err e
 // cluster's log may hold.
 func (l *levels) checkLevel(ctx context.Context, nodeID string) error {
 	v := l.store.View()
-	if v.Cluster().CurrentLevel() <= 1 || v.Node(nodeID) == nil {
+	if v.Node(nodeID) == nil {
 		return nil
 	}
 	r, err := l.releaseOf(ctx, v.Node(nodeID))
@@ -168,11 +170,11 @@ func (l *levels) checkLevel(ctx context.Context, nodeID string) error {
 }
 
 // features answers what the cluster's feature level is and, to a POST, raises it.
-func (l *levels) features(_ http.ResponseWriter, r *http.Request) (Features, error) {
+func (l *levels) features(_ http.ResponseWriter, r *http.Request) (api.Features, error) {
 	if l.store.View().Cluster() == nil {
-		return Features{}, errNoLeader
+		return api.Features{}, errNoLeader
 	}
-	var said []NodeRelease
+	var said []api.NodeRelease
 	if r.Method == http.MethodPost {
 		before := l.store.View().Cluster().CurrentLevel()
 		var err error
@@ -180,13 +182,13 @@ func (l *levels) features(_ http.ResponseWriter, r *http.Request) (Features, err
 			err = notYet(said, before)
 		}
 		if err != nil {
-			return Features{}, err
+			return api.Features{}, err
 		}
 	} else {
 		said = l.releases(r.Context(), l.store.View())
 	}
 	c := l.store.View().Cluster()
-	answer := Features{Level: c.CurrentLevel(), Nodes: said}
+	answer := api.Features{Level: c.CurrentLevel(), Nodes: said}
 	if !c.FeatureReadyAt.IsZero() {
 		answer.Next, answer.At = l.cfg.Level, c.FeatureReadyAt.Add(finalizeAfter)
 		for _, n := range said {
@@ -199,7 +201,7 @@ func (l *levels) features(_ http.ResponseWriter, r *http.Request) (Features, err
 }
 
 // notYet says why the cluster stays on its level; nil: there is nothing above it.
-func notYet(said []NodeRelease, level int) error {
+func notYet(said []api.NodeRelease, level int) error {
 	var why []string
 	later := false
 	for _, n := range said {
@@ -215,5 +217,5 @@ func notYet(said []NodeRelease, level int) error {
 	if !later {
 		return nil
 	}
-	return fmt.Errorf("upgrade every manager before finalizing: %s: %w", strings.Join(why, "; "), errdefs.ErrFailedPrecondition)
+	return apierr.Precondition("upgrade every manager before finalizing: %s", strings.Join(why, "; "))
 }

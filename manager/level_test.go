@@ -6,6 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -13,10 +14,12 @@ import (
 func TestPlanLevel(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0).UTC()
 	long, short := now.Add(-finalizeAfter), now.Add(-time.Hour)
-	runs := func(id string, level int) NodeRelease { return NodeRelease{ID: id, Release: Release{Level: level}} }
-	silent := NodeRelease{ID: "m2", Err: "no answer"}
+	runs := func(id string, level int) api.NodeRelease {
+		return api.NodeRelease{ID: id, Level: level}
+	}
+	silent := api.NodeRelease{ID: "m2", Err: "no answer"}
 	for name, c := range map[string]struct {
-		m2     NodeRelease // what the other manager says
+		m2     api.NodeRelease // what the other manager says
 		since  time.Time
 		atOnce bool
 		level  int // after it
@@ -34,14 +37,14 @@ func TestPlanLevel(t *testing.T) {
 	} {
 		cluster := &state.Cluster{ClusterInfo: swarm.ClusterInfo{ID: "c1"}, FeatureReadyAt: c.since}
 		v := statetest.View(cluster, statetest.Node("m1", statetest.Manager), statetest.Node("m2", statetest.Manager), statetest.Node("w1"))
-		said := []NodeRelease{runs("m1", 2), c.m2}
+		said := []api.NodeRelease{runs("m1", 2), c.m2}
 		got := cluster
-		for _, change := range planLevel(v, said, Release{Version: "v2", Level: 2}, now, c.atOnce) {
+		for _, change := range planLevel(v, said, api.Release{Version: "v2", Level: 2}, now, c.atOnce) {
 			got = change.Object().(*state.Cluster)
 		}
 		if got.CurrentLevel() <= state.Level { // a view of this version holds no other
 			v := statetest.View(got, statetest.Node("m1", statetest.Manager), statetest.Node("m2", statetest.Manager))
-			if again := planLevel(v, said, Release{Version: "v2", Level: 2}, now, false); again != nil {
+			if again := planLevel(v, said, api.Release{Version: "v2", Level: 2}, now, false); again != nil {
 				t.Errorf("%s: planned again at once: %v", name, again)
 			}
 		}

@@ -19,16 +19,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/limit"
-	"shoal/internal/pki"
-	"shoal/manager/ca"
-	"shoal/manager/dispatcher"
-	"shoal/manager/internal/controllers/problem"
-	"shoal/manager/internal/leader"
-	"shoal/manager/internal/replication/consistency"
-	"shoal/manager/internal/replication/membership"
-	"shoal/manager/internal/replication/quorum"
-	"shoal/manager/internal/replication/statebackup"
-	"shoal/manager/query"
+	"shoal/internal/net/pki"
+	"shoal/manager/controller/ca"
+	"shoal/manager/controller/problem"
+	"shoal/manager/leader"
+	"shoal/manager/plan/query"
+	"shoal/manager/remote/quorum"
+	"shoal/manager/replication"
+	"shoal/manager/task/dispatcher"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
@@ -89,9 +87,9 @@ type Manager struct {
 	toLeader   *leaderClient
 	accesses   *accessLog
 	levels     *levels
-	membership *membership.Membership
-	comparison *consistency.Comparison
-	backups    *statebackup.Backups
+	membership *replication.Membership
+	comparison *replication.Comparison
+	backups    *replication.Backups
 	ca         *ca.CA
 	dispatcher *dispatcher.Dispatcher
 	leader     *leader.Leader
@@ -177,10 +175,12 @@ func (m *Manager) Rekey(ctx context.Context, keys []byte) error { return m.store
 
 // Backup returns the state as this manager has it, sealed, after having read it
 // back. It needs no leader, and no write waits for it.
-func (m *Manager) Backup() ([]byte, raftstore.Backup, error) { return statebackup.Seal(m.store.View()) }
+func (m *Manager) Backup() ([]byte, raftstore.Backup, error) {
+	return replication.SealBackup(m.store.View())
+}
 
 // BackupKey is what opens the backups, as users keep it.
-func (m *Manager) BackupKey() (string, error) { return statebackup.KeyText(m.store.View()) }
+func (m *Manager) BackupKey() (string, error) { return replication.BackupKeyText(m.store.View()) }
 
 // Ready reports whether the manager can answer: it knows the cluster and a
 // leader.

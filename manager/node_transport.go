@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"shoal/internal/noderpc"
-	"shoal/internal/wire"
+	"shoal/core/noderpc"
+	"shoal/internal/net/wire"
 )
 
 // pollPingAfter is longer than the period of the polls, whose responses prove that the connection works.

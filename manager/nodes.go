@@ -14,17 +14,17 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/assignment"
-	"shoal/api/volumerpc"
-	"shoal/internal/noderpc"
-	"shoal/internal/wire"
-	"shoal/manager/doctor"
-	"shoal/manager/image"
-	"shoal/manager/logs"
-	"shoal/manager/query"
-	"shoal/manager/relay"
-	"shoal/manager/volume/operation"
-	"shoal/overlay/check"
+	"shoal/api"
+	"shoal/core/assignment"
+	"shoal/core/noderpc"
+	"shoal/core/volumerpc"
+	"shoal/internal/net/wire"
+	"shoal/manager/controller/volume/operation"
+	"shoal/manager/plan/query"
+	"shoal/manager/remote/doctor"
+	"shoal/manager/remote/image"
+	"shoal/manager/remote/logs"
+	"shoal/manager/remote/relay"
 	"shoal/raftstore/state"
 )
 
@@ -113,13 +113,13 @@ func (c *nodeClient) dialNodeID(ctx context.Context, nodeID string) (net.Conn, e
 }
 
 // doctor answers how all nodes are, as they say themselves now.
-func (c *nodeClient) doctor(_ http.ResponseWriter, r *http.Request) (check.Diagnosis, error) {
+func (c *nodeClient) doctor(_ http.ResponseWriter, r *http.Request) (api.Diagnosis, error) {
 	if c.byAddr == nil {
-		return check.Diagnosis{}, fmt.Errorf("this manager cannot contact other nodes: %w", errdefs.ErrNotImplemented)
+		return api.Diagnosis{}, fmt.Errorf("this manager cannot contact other nodes: %w", errdefs.ErrNotImplemented)
 	}
 	view, err := apiStore{c.store, c.log}.Linearizable(r.Context())
 	if err != nil {
-		return check.Diagnosis{}, err
+		return api.Diagnosis{}, err
 	}
 	diagnosis, err := doctor.Examine(r.Context(), view, &http.Client{Transport: c.byAddr})
 	diagnosis.Findings = append(diagnosis.Findings, doctor.Distance(view, diagnosis.Pairs, c.store.ElectionTimeout())...)

@@ -13,9 +13,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"pgregory.net/rapid"
 
-	"shoal/internal/taskstate"
-	"shoal/manager/orchestrator"
-	"shoal/manager/scheduler"
+	"shoal/core/taskstate"
+	"shoal/manager/task/orchestrator"
+	"shoal/manager/task/scheduler"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

@@ -12,8 +12,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/timeline"
-	"shoal/manager/volume"
-	"shoal/manager/volume/operation"
+	"shoal/manager/controller/volume"
+	"shoal/manager/controller/volume/operation"
+	"shoal/manager/plan/migrate"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
@@ -71,7 +72,10 @@ func Restore(r Replica, backup *state.View, first *state.Node) (era uint64, err 
 		return 0, fmt.Errorf("this node joined after the backup was created: run `shoal leave --force`, then restore again: %w", errdefs.ErrFailedPrecondition)
 	}
 	draft := state.NewDraft(backup) // several steps, since each may put a node
-	if err := draft.Add(unheard(backup, r.NodeID)); err != nil {
+	if err := migrate.Apply(draft); err != nil {
+		return 0, err
+	}
+	if err := draft.Add(unheard(draft.View(), r.NodeID)); err != nil {
 		return 0, err
 	}
 	if err := draft.Add(awaitTasks(draft.View())); err != nil {
@@ -85,10 +89,8 @@ func Restore(r Replica, backup *state.View, first *state.Node) (era uint64, err 
 		return 0, err
 	}
 	record := restoreRecord(backup, cmp.Or(first, backup.Node(r.NodeID)), now)
-	next := nextEra(backup.Cluster(), now)
-	if backup.HasLevel(state.LevelAdoption) {
-		next.RestoredAt = now
-	}
+	next := nextEra(draft.View().Cluster(), now)
+	next.RestoredAt = now
 	err = raftstore.Restore(r.config(), draft.View(), func(v *state.View) (changes []state.Change, _ error) {
 		if first != nil {
 			changes = append(changes, state.Put(first))
@@ -106,11 +108,9 @@ func Restore(r Replica, backup *state.View, first *state.Node) (era uint64, err 
 func restoreRecord(backup *state.View, node *state.Node, now time.Time) *state.Audit {
 	const action = "restored the cluster from a backup; what happened after that backup is not listed"
 	record := &state.Audit{ID: auditKey(now), Who: "an admin on node " + cmp.Or(node.Description.Hostname, node.ID), What: []string{action}}
-	if backup.HasLevel(state.LevelTimeline) {
-		record.Action = action
-		record.Topic = timeline.Change
-		record.Stacks = append([]string{""}, backup.StackNames()...)
-	}
+	record.Action = action
+	record.Topic = timeline.Change
+	record.Stacks = append([]string{""}, backup.StackNames()...)
 	return record
 }
 
@@ -149,9 +149,6 @@ func unheard(v *state.View, nodeID string) (changes []state.Change) {
 
 // awaitTasks has the dispatcher adopt the tasks that the nodes have started since the backup.
 func awaitTasks(v *state.View) (changes []state.Change) {
-	if !v.HasLevel(state.LevelAdoption) {
-		return nil
-	}
 	for n := range v.Nodes() {
 		next := *n
 		next.AwaitsTasks = true

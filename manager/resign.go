@@ -10,7 +10,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/raftstore"
 )
 

@@ -11,23 +11,21 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/assignment"
 	"shoal/api/route"
+	"shoal/core/assignment"
 	"shoal/internal/apierr"
-	"shoal/internal/pki"
-	"shoal/internal/wire"
+	"shoal/internal/net/pki"
+	"shoal/internal/net/wire"
 	"shoal/manager/api"
 	"shoal/manager/authz"
-	"shoal/manager/dispatcher"
-	"shoal/manager/internal/replication/consistency"
-	"shoal/manager/internal/replication/membership"
+	"shoal/manager/replication"
+	"shoal/manager/task/dispatcher"
 )
 
 // Paths of the internal RPCs that are the manager's own.
 const (
-	pathReport   = "/rpc/report"
-	pathProblems = "/rpc/problems"
-	pathAPI      = "/api"
+	pathReport = "/rpc/report"
+	pathAPI    = "/api"
 	// PathLeave is where a node that leaves says so, after its last session.
 	PathLeave = "/rpc/leave"
 	// PathAttach, PathDetach and PathAttachments are where a node gets, gives
@@ -36,13 +34,13 @@ const (
 	PathDetach      = "/rpc/detach"
 	PathAttachments = "/rpc/attachments"
 	// PathRefill is where a manager without a log asks the leader for admission.
-	PathRefill = membership.PathRefill
+	PathRefill = replication.PathRefill
 	// PathRetire is where a node is told that it is a worker, with its ID in ParamNode.
-	PathRetire = membership.PathRetire
-	ParamNode  = membership.ParamNode
+	PathRetire = replication.PathRetire
+	ParamNode  = replication.ParamNode
 	// PathManagers is where a node is told who the managers are, with the era of their cluster in ParamEra.
-	PathManagers = membership.PathManagers
-	ParamEra     = membership.ParamEra
+	PathManagers = replication.PathManagers
+	ParamEra     = replication.ParamEra
 )
 
 func (m *Manager) rpcHandlers() authz.Handlers {
@@ -59,8 +57,7 @@ func (m *Manager) rpcHandlers() authz.Handlers {
 		"POST " + pathReport:           wire.HandleJSON(m.report),
 		"POST " + pathAudit:            wire.Handle(m.accesses.receive),
 		"POST " + PathRefill:           wire.HandleJSON(m.membership.Refill),
-		"GET " + consistency.Path:      wire.Handle(m.comparison.ServeHash),
-		"GET " + pathProblems:          wire.HandleJSON(m.leaderProblems),
+		"GET " + replication.PathHash:  wire.Handle(m.comparison.ServeHash),
 		"GET " + pathIndex:             wire.HandleJSON(m.toLeader.serveIndex),
 		pathAPI + "/":                  http.StripPrefix(pathAPI, versioned(m.apiMux())).ServeHTTP,
 

@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/route"
-	"shoal/internal/pki"
-	"shoal/internal/wire"
-	"shoal/manager/ca"
-	"shoal/manager/internal/replication/consistency"
+	"shoal/core/assignment"
+	"shoal/internal/net/pki"
+	"shoal/internal/net/wire"
+	"shoal/manager/controller/ca"
+	"shoal/manager/replication"
 )
 
 // rpcMatrix says for every internal call which roles may make it. A call that
@@ -28,9 +28,8 @@ func rpcMatrix() map[string][]pki.Role {
 		"POST " + pki.RenewPath:        nodes,
 		"POST " + pathReport:           {pki.RoleManager},
 		"POST " + pathAudit:            {pki.RoleManager},
-		"GET " + pathProblems:          {pki.RoleManager},
 		"GET " + pathIndex:             {pki.RoleManager},
-		"GET " + consistency.Path:      {pki.RoleManager},
+		"GET " + replication.PathHash:  {pki.RoleManager},
 		"POST " + PathRefill:           {pki.RoleManager},
 		"POST " + PathRestart:          nodes,
 		"POST /rpc/unused-images":      nodes,

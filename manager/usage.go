@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"shoal/api/usage"
-	"shoal/internal/wire"
+	"shoal/internal/net/wire"
 	"shoal/manager/authz"
-	"shoal/manager/query"
-	"shoal/manager/top"
+	"shoal/manager/plan/query"
+	"shoal/manager/remote/top"
 	"shoal/raftstore/state"
 )
 

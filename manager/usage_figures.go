@@ -6,19 +6,18 @@ import (
 
 	"shoal/api/usage"
 	"shoal/internal/apierr"
-	"shoal/internal/timeutil"
-	"shoal/manager/internal/remote/figures"
-	"shoal/manager/top"
+	"shoal/internal/text/timeutil"
+	"shoal/manager/remote/top"
 	"shoal/raftstore/state"
 )
 
-func serveFigures[T any](c *nodeClient, read func(figures.Nodes, *state.View, *http.Request) (T, error)) http.HandlerFunc {
+func serveFigures[T any](c *nodeClient, read func(top.Archives, *state.View, *http.Request) (T, error)) http.HandlerFunc {
 	return serveUsage(c, func(_ top.Nodes, v *state.View, r *http.Request) (T, error) {
-		return read(figures.Nodes{Transport: c.byID}, v, r)
+		return read(top.Archives{Transport: c.byID}, v, r)
 	})
 }
 
-func readFigures(nodes figures.Nodes, v *state.View, r *http.Request) (_ usage.Figures, err error) {
+func readFigures(nodes top.Archives, v *state.View, r *http.Request) (_ usage.Figures, err error) {
 	values := r.URL.Query()
 	now := time.Now()
 	q := usage.Query{Stack: values.Get("stack"), Services: values["service"], Nodes: values["node"]}
@@ -35,7 +34,7 @@ func readFigures(nodes figures.Nodes, v *state.View, r *http.Request) (_ usage.F
 	return nodes.Figures(r.Context(), v, q, now)
 }
 
-func readRequestLog(nodes figures.Nodes, v *state.View, r *http.Request) (_ usage.RequestLog, err error) {
+func readRequestLog(nodes top.Archives, v *state.View, r *http.Request) (_ usage.RequestLog, err error) {
 	values := r.URL.Query()
 	now := time.Now()
 	q := usage.LogQuery{

@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"time"
 
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/internal/noderpc"
-	"shoal/manager/control"
+	"shoal/manager/plan/control"
 	"shoal/raftstore/state"
 )
 

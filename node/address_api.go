@@ -14,14 +14,14 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/nodeport"
-	"shoal/internal/noderpc"
+	"shoal/internal/net/nodeaddr"
 	"shoal/internal/wakeup"
 	"shoal/manager"
-	"shoal/manager/query"
-	"shoal/node/internal/address"
+	"shoal/manager/plan/query"
+	"shoal/node/address"
 	"shoal/node/listener"
 	"shoal/node/statedir"
 	"shoal/raftstore/state"
@@ -153,7 +153,7 @@ func (m *member) changeAddresses(ctx context.Context, to api.NodeAddresses) (don
 
 // changeGivenAddresses is changeAddresses for a recovery or restore, whose request may have none.
 func (m *member) changeGivenAddresses(ctx context.Context, to api.NodeAddresses) (done func() bool, err error) {
-	if to.ListenAddr == nodeport.DefaultListenAddr {
+	if to.ListenAddr == nodeaddr.DefaultListenAddr {
 		to.ListenAddr = ""
 	}
 	if to == (api.NodeAddresses{}) {
@@ -224,8 +224,6 @@ func (m *member) changeOther(ctx context.Context, node *state.Node, to api.NodeA
 	switch {
 	case noderpc.IsUnreachable(err):
 		return response, apierr.Unavailable("node %s does not respond at %s: run this command on that node, with the node name self", name, strings.Join(addrs, " or "))
-	case noderpc.IsUnsupported(err):
-		return response, apierr.NotImplemented("node %s cannot change its addresses yet: upgrade shoal there", name)
 	case err != nil:
 		return response, fmt.Errorf("node %s: %w", name, err)
 	}

@@ -10,9 +10,9 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
-	"shoal/internal/nodeport"
-	"shoal/internal/pki"
-	"shoal/node/internal/address"
+	"shoal/internal/net/nodeaddr"
+	"shoal/internal/net/pki"
+	"shoal/node/address"
 	"shoal/node/statedir"
 )
 
@@ -30,7 +30,7 @@ func (n *Node) withAddresses(r statedir.Record, to api.NodeAddresses) (statedir.
 	}
 	asked := askedOf(&r)
 	asked.Advertise = cmp.Or(to.AdvertiseAddr, asked.Advertise)
-	asked.Listen = cmp.Or(nodeport.ExplicitListenAddr(to.ListenAddr), listenerAfterMove(&r, to.AdvertiseAddr), asked.Listen)
+	asked.Listen = cmp.Or(nodeaddr.ExplicitListenAddr(to.ListenAddr), listenerAfterMove(&r, to.AdvertiseAddr), asked.Listen)
 	next, err := n.addresses(asked.Listen, asked.Advertise, otherManagers(&r)...)
 	if err != nil {
 		return r, err
@@ -158,7 +158,7 @@ func (m *member) applyAddressFlags() error {
 
 // askedOf treats the addresses of a release that did not record the request as explicit.
 func askedOf(r *statedir.Record) statedir.Asked {
-	return *cmp.Or(r.Asked, &statedir.Asked{Listen: nodeport.ExplicitListenAddr(r.Listen), Advertise: r.Advertise})
+	return *cmp.Or(r.Asked, &statedir.Asked{Listen: nodeaddr.ExplicitListenAddr(r.Listen), Advertise: r.Advertise})
 }
 
 // hasLostAddress reports whether the advertised address is neither the host's nor one that a router may translate.

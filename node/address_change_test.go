@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"shoal/api"
-	"shoal/internal/nodeport"
-	"shoal/internal/pki"
+	"shoal/internal/net/nodeaddr"
+	"shoal/internal/net/pki"
 	"shoal/node/statedir"
 )
 
@@ -18,7 +18,7 @@ func movable(t *testing.T, listen string) *member {
 	t.Helper()
 	r := &statedir.Record{
 		Version: statedir.RecordVersion, NodeID: "n1", ClusterID: "c", Listen: listen, Advertise: "127.0.0.1:2377",
-		Asked: &statedir.Asked{Listen: nodeport.ExplicitListenAddr(listen), Advertise: "127.0.0.1"}, Managers: managersAt("127.0.0.1:2377"),
+		Asked: &statedir.Asked{Listen: nodeaddr.ExplicitListenAddr(listen), Advertise: "127.0.0.1"}, Managers: managersAt("127.0.0.1:2377"),
 	}
 	m := newMember(testNode(t), r, nil)
 	m.copyChecked.Store(true)

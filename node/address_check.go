@@ -6,11 +6,11 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
-	"shoal/internal/noderpc"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager"
-	"shoal/node/internal/address"
+	"shoal/node/address"
 	"shoal/node/statedir"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager"
 	"shoal/node/listener"
 	"shoal/node/statedir"

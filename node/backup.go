@@ -14,10 +14,10 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager"
-	"shoal/manager/ca"
-	"shoal/node/internal/enroll"
+	"shoal/manager/controller/ca"
+	"shoal/node/enroll"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )

@@ -17,12 +17,12 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/gossip"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
 	"shoal/internal/limit"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager/authz"
 	"shoal/node/engineproxy"
 	"shoal/node/listener"
@@ -106,7 +106,7 @@ func (m *member) newWorker(registry prometheus.Registerer) (*worker.Worker, erro
 			Dial:          func(ctx context.Context, addr string) (net.Conn, error) { return m.DialContext(ctx, "tcp", addr) },
 			Managers:      func() []assignment.Manager { return toAssignment(m.managerAddrs()) },
 			TLS: func() (*tls.Config, error) {
-				return pki.ClientTLS(pki.Client{Credential: m.credential.Load(), Protocols: []string{listener.ProtocolSession, listener.ProtocolRPC}, Roles: []pki.Role{pki.RoleManager}}), nil
+				return pki.ClientTLS(pki.Client{Credential: m.credential.Load(), Protocols: []string{listener.ProtocolSession}, Roles: []pki.Role{pki.RoleManager}}), nil
 			},
 			Trust:        m.trust,
 			OnTrust:      m.onTrust,

@@ -10,8 +10,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/internal/pki"
-	"shoal/node/internal/address"
+	"shoal/internal/net/pki"
+	"shoal/node/address"
 	"shoal/node/listener"
 	"shoal/node/statedir"
 )

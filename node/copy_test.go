@@ -7,7 +7,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/node/listener"
 	"shoal/node/statedir"
 )

@@ -17,8 +17,8 @@ import (
 	"shoal/api/access"
 	"shoal/api/client"
 	"shoal/api/route"
-	"shoal/internal/httperr"
-	"shoal/internal/pki"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/pki"
 	"shoal/manager/authz"
 	"shoal/node/listener"
 )
@@ -112,7 +112,7 @@ func TestARetriedRequestReplacesItsToken(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	ctx := client.WithRequestID(t.Context(), "retried")
-	request := access.CreateRequest{Name: "ci", Rights: access.Rights{Role: access.Viewer}}
+	request := access.CreateRequest{Name: "ci", Role: access.Viewer}
 	lost, errLost := s.admin().CreateToken(ctx, request)
 	received, errReceived := s.admin().CreateToken(ctx, request)
 	if errLost != nil || errReceived != nil {
@@ -210,7 +210,7 @@ func TestPeersThatOfferBothHTTPVersions(t *testing.T) {
 func TestRevocationEndsStreams(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	token := s.issue(access.CreateRequest{Name: "ci", Rights: access.Rights{Role: access.Viewer}}).Token
+	token := s.issue(access.CreateRequest{Name: "ci", Role: access.Viewer}).Token
 	stream := s.follower.authenticator().Wrap(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusOK)
 		if r.Header.Get("Authorization") != "" {
@@ -249,7 +249,7 @@ func TestRevocationDuringARequestIsReported(t *testing.T) {
 		"write":                 {http.MethodPost, nothing, respond, http.StatusGatewayTimeout},
 		"refused by the leader": {http.MethodPost, refuse, nothing, http.StatusUnauthorized},
 	} {
-		token := s.issue(access.CreateRequest{Name: "ci", Rights: access.Rights{Role: access.Viewer}}).Token
+		token := s.issue(access.CreateRequest{Name: "ci", Role: access.Viewer}).Token
 		handler := s.leader.authenticator().Wrap(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			test.before(w)
 			if err := s.admin().RemoveToken(t.Context(), "ci"); err != nil {

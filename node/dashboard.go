@@ -10,11 +10,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"shoal/dashboard"
+	"shoal/dashboard/pages"
 	"shoal/internal/limit"
-	"shoal/internal/pki"
-	"shoal/node/dashboard"
-	"shoal/node/dashboard/pages"
-	"shoal/node/dashboardtls"
+	"shoal/internal/net/pki"
 	"shoal/node/listener"
 )
 
@@ -24,8 +23,9 @@ type DashboardConfig struct {
 	// CertFile and KeyFile replace the self-signed certificate.
 	CertFile, KeyFile string
 	// Hosts are extra DNS names and IP addresses that browsers use.
-	Hosts    []string
-	Composer pages.Composer // optional
+	Hosts     []string
+	Composer  pages.Composer       // optional
+	Variables pages.VariableEditor // optional
 }
 
 // serveDashboard listens in every role, so that a promoted worker needs no restart. The
@@ -36,7 +36,7 @@ func (n *Node) serveDashboard(ctx context.Context) error {
 		return nil
 	}
 	log := n.log.With("component", "dashboard")
-	certs, err := dashboardtls.New(dashboardtls.Config{
+	certs, err := newDashboardTLS(dashboardTLSConfig{
 		CertFile: c.CertFile, KeyFile: c.KeyFile, SelfSignedFile: n.cfg.dir().DashboardCert(), Names: n.cfg.dashboardNames(), Log: log,
 	})
 	if err != nil {
@@ -49,7 +49,9 @@ func (n *Node) serveDashboard(ctx context.Context) error {
 	l = tls.NewListener(listener.Limited{Listener: l, Limits: limit.NewConnections(n.refusals)}, certs.TLSConfig())
 	log.Info("serving the dashboard", "address", c.Addr)
 	api := listener.NewPipe()
-	server := dashboard.New(dashboard.Config{Login: dashboard.TokenLogin{Dial: api.Dial}, KnownHost: certs.KnowsName, Composer: c.Composer, Log: log})
+	server := dashboard.New(dashboard.Config{
+		Login: dashboard.TokenLogin{Dial: api.Dial}, KnownHost: certs.KnowsName, Composer: c.Composer, Variables: c.Variables, Log: log,
+	})
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return listener.Serve(ctx, api, n.tokenAPI(), nil) })
 	g.Go(func() error { return server.Serve(ctx, l) })

@@ -4,9 +4,9 @@ import (
 	"net/netip"
 	"testing"
 
-	"shoal/internal/pki"
-	"shoal/node/internal/address"
-	"shoal/node/internal/enroll"
+	"shoal/internal/net/pki"
+	"shoal/node/address"
+	"shoal/node/enroll"
 	"shoal/node/statedir"
 )
 

@@ -7,8 +7,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"shoal/internal/pki"
-	"shoal/node/internal/address"
+	"shoal/internal/net/pki"
+	"shoal/node/address"
 )
 
 // DialContext implements pki.Dialer. The node reaches itself at its listener, because a router

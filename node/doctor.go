@@ -13,9 +13,9 @@ import (
 	"github.com/docker/docker/api/types/system"
 
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
-	"shoal/internal/pki"
-	"shoal/internal/wire"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/pki"
+	"shoal/internal/net/wire"
 	"shoal/node/engineproxy"
 	"shoal/node/listener"
 	"shoal/overlay"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/node/statedir"
 	"shoal/overlay/check"
 )

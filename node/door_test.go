@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/pki"
-	"shoal/manager/relay"
+	"shoal/internal/net/pki"
+	"shoal/manager/remote/relay"
 	"shoal/node/engineproxy"
 	"shoal/node/statedir"
 )

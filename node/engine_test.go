@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/wire"
-	"shoal/manager/relay"
+	"shoal/internal/net/wire"
+	"shoal/manager/remote/relay"
 	"shoal/node/engineproxy"
 	"shoal/node/statedir"
 )

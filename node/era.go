@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/internal/wakeup"
 	"shoal/node/listener"
 	"shoal/node/statedir"

@@ -13,7 +13,7 @@ import (
 
 	"shoal/internal/limit"
 	"shoal/manager"
-	"shoal/manager/watch"
+	"shoal/manager/remote/watch"
 	"shoal/node/tasksocket"
 )
 

@@ -22,9 +22,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"golang.org/x/sync/errgroup"
 
-	"shoal/api/assignment"
-	"shoal/internal/pki"
-	"shoal/manager/dispatcher"
+	"shoal/core/assignment"
+	"shoal/internal/net/pki"
+	"shoal/manager/task/dispatcher"
 	"shoal/node/listener"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -113,9 +113,6 @@ func manage(t testing.TB, h *hall, store *statetest.Store) {
 	run(t, leader.Run)
 	run(t, follower.Serve)
 	run(t, func(ctx context.Context) error {
-		return listener.ServeHTTP2(ctx, h.doors.Door(listener.ProtocolRPC), follower)
-	})
-	run(t, func(ctx context.Context) error {
 		return listener.ServeSessions(ctx, h.doors.Door(listener.ProtocolSession), follower)
 	})
 }
@@ -200,10 +197,10 @@ func (h *hall) worker(name, addr string, change func(*session.Config)) *session.
 	credential := h.credential(name, pki.RoleWorker)
 	var s *session.Session
 	config := session.Config{
-		NodeID: name, Boot: "boot", Addr: ":2377", Log: slog.New(slog.DiscardHandler),
+		NodeID: name, Boot: "boot", Addr: ":2377", Log: slog.New(slog.DiscardHandler), Capabilities: assignment.Capabilities(),
 		Managers: func() []assignment.Manager { return []assignment.Manager{{NodeID: "follower", Addr: addr}} },
 		TLS: func() (*tls.Config, error) {
-			return pki.ClientTLS(pki.Client{Credential: credential, Protocols: []string{listener.ProtocolSession, listener.ProtocolRPC}, Roles: []pki.Role{pki.RoleManager}}), nil
+			return pki.ClientTLS(pki.Client{Credential: credential, Protocols: []string{listener.ProtocolSession}, Roles: []pki.Role{pki.RoleManager}}), nil
 		},
 		Describe: func(context.Context) (swarm.NodeDescription, error) {
 			return swarm.NodeDescription{Hostname: name}, nil

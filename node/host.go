@@ -8,9 +8,9 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api"
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/internal/backoff"
-	"shoal/internal/hostinfo"
+	"shoal/internal/host/hostinfo"
 	"shoal/manager"
 )
 

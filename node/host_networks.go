@@ -5,10 +5,10 @@ import (
 	"net/netip"
 
 	"shoal/api"
-	"shoal/internal/httperr"
-	"shoal/internal/wire"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/wire"
 	"shoal/manager"
-	"shoal/manager/allocator"
+	"shoal/manager/task/allocator"
 	"shoal/overlay/check"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/node/listener"
 )
 

@@ -12,12 +12,11 @@ import (
 	"shoal/api/imagespec"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
-	"shoal/internal/pin"
-	"shoal/internal/wire"
+	"shoal/internal/docker/pin"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/wire"
 	"shoal/manager"
 	"shoal/manager/authz"
-	"shoal/raftstore/state"
 	"shoal/worker"
 )
 
@@ -30,11 +29,7 @@ type imageHandler[T any] func(*worker.Worker, access.Rights, *http.Request) (T, 
 func serveImages[T any](n *Node, handle imageHandler[T]) http.HandlerFunc {
 	return n.withManager(func(mgr *manager.Manager, w http.ResponseWriter, r *http.Request) {
 		own := n.runningWorker()
-		switch {
-		case !mgr.View().HasLevel(state.LevelImageUpload):
-			httperr.Write(w, apierr.Precondition("the cluster does not accept image uploads yet: upgrade all managers and run 'shoal cluster finalize'"))
-			return
-		case own == nil:
+		if own == nil {
 			httperr.Write(w, apierr.Unavailable("this manager is starting; try again"))
 			return
 		}

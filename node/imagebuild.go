@@ -9,9 +9,9 @@ import (
 
 	"github.com/docker/docker/pkg/jsonmessage"
 
-	"shoal/internal/httperr"
-	"shoal/internal/imagebuild"
-	"shoal/internal/wire"
+	"shoal/core/imagebuild"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/wire"
 	"shoal/manager"
 )
 

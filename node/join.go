@@ -14,13 +14,13 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
-	"shoal/internal/nodeport"
+	"shoal/internal/net/nodeaddr"
 	"shoal/manager"
 	managerapi "shoal/manager/api"
-	"shoal/manager/ca"
-	"shoal/manager/validate"
-	"shoal/node/internal/address"
-	"shoal/node/internal/enroll"
+	"shoal/manager/controller/ca"
+	"shoal/manager/plan/validate"
+	"shoal/node/address"
+	"shoal/node/enroll"
 	"shoal/node/statedir"
 )
 
@@ -203,7 +203,7 @@ func (n *Node) enrollment(listen, advertise, dataPath string, managers ...string
 
 // addresses are those of the request, else those of the daemon's flags.
 func (n *Node) addresses(listen, advertise string, managers ...string) (address.Set, error) {
-	if listen == nodeport.DefaultListenAddr {
+	if listen == nodeaddr.DefaultListenAddr {
 		listen = "" // the docker CLI sends its default always
 	}
 	a, err := address.Resolve(cmp.Or(listen, n.cfg.ListenAddr), cmp.Or(advertise, n.cfg.AdvertiseAddr), managers...)

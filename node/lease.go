@@ -3,9 +3,9 @@ package node
 import (
 	"context"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
-	"shoal/internal/noderpc"
 	"shoal/manager"
 )
 

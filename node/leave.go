@@ -11,11 +11,12 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
-	"shoal/internal/noderpc"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
+	"shoal/internal/net/wire"
 	"shoal/manager"
-	"shoal/node/internal/enroll"
+	"shoal/node/enroll"
 	"shoal/node/statedir"
 	"shoal/worker"
 )
@@ -29,7 +30,7 @@ const (
 	demotionTimeout = 10 * time.Second
 )
 
-func (n *Node) handleLeave(_ http.ResponseWriter, r *http.Request) error {
+func (n *Node) handleLeave(w http.ResponseWriter, r *http.Request) error {
 	force := false
 	if text := r.URL.Query().Get("force"); text != "" {
 		var err error
@@ -38,26 +39,31 @@ func (n *Node) handleLeave(_ http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	// A client that goes away must not leave half a node behind.
-	return n.leave(context.WithoutCancel(r.Context()), force)
+	notes, err := n.leave(context.WithoutCancel(r.Context()), force)
+	if err == nil && len(notes) > 0 { // Docker's response has no body
+		wire.WriteJSON(w, notes)
+	}
+	return err
 }
 
 // leave takes this node out of its cluster: its tasks stop, its containers and
 // everything that it knows of the cluster are removed, but for who it was.
-func (n *Node) leave(ctx context.Context, force bool) error {
+// The notes say how to use the data of its volumes.
+func (n *Node) leave(ctx context.Context, force bool) (notes []string, _ error) {
 	n.change.Lock()
 	defer n.change.Unlock()
 	return n.leaveLocked(ctx, force)
 }
 
-func (n *Node) leaveLocked(ctx context.Context, force bool) error {
+func (n *Node) leaveLocked(ctx context.Context, force bool) (notes []string, _ error) {
 	m, failure := n.current()
 	if m == nil {
-		return errNotPart
+		return nil, errNotPart
 	}
 	if !force {
 		m.awaitDemotion(ctx)
 		if err := m.whyStay(failure); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if errdefs.IsConflict(failure) {
@@ -80,9 +86,9 @@ func (n *Node) leaveLocked(ctx context.Context, force bool) error {
 		if err := worker.Purge(ctx, n.cfg.Engine, n.cfg.WorkerEngine, clusterID, n.cfg.fileDir(m.record.Load().NodeID)); err != nil {
 			purge = fmt.Errorf("the node has left, but some of its containers or networks could not be removed: %w", err)
 		}
-		n.unmountVolumes(ctx)
+		notes = n.releaseVolumes(ctx)
 	}
-	return errors.Join(purge, n.sockets.Remove(), n.cfg.dir().Wipe())
+	return notes, errors.Join(purge, n.sockets.Remove(), n.cfg.dir().Wipe())
 }
 
 // removeIngress only warns: the proxy also exits when the state is wiped, and the floating address expires.
@@ -95,14 +101,20 @@ func (m *member) removeIngress() {
 	}
 }
 
-// unmountVolumes only warns: a container that is not a task may keep using a volume.
-func (n *Node) unmountVolumes(ctx context.Context) {
+// releaseVolumes only warns: a container that is not a task may keep using a volume. It logs
+// the notes too, because Docker's client does not show them.
+func (n *Node) releaseVolumes(ctx context.Context) []string {
 	if n.cfg.WorkerEngine != nil {
-		return // a test's engine
+		return nil // a test's engine
 	}
-	if err := worker.UnmountVolumes(ctx, n.cfg.Engine, n.log); err != nil {
-		n.log.Warn("failed to unmount some volumes after leaving", "error", err)
+	notes, err := worker.ReleaseVolumes(ctx, n.cfg.Engine, n.log)
+	if err != nil {
+		n.log.Warn("failed to release some volumes after leaving", "error", err)
 	}
+	for _, note := range notes {
+		n.log.Info("a volume remains after leaving", "note", note)
+	}
+	return notes
 }
 
 // tellLeft tells the leader that this node has left, so that its tasks move at

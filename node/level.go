@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"net/http"
 
-	"shoal/api/assignment"
-	"shoal/internal/pki"
-	"shoal/internal/wire"
+	"shoal/api"
+	"shoal/core/assignment"
+	"shoal/internal/net/pki"
+	"shoal/internal/net/wire"
 	"shoal/manager"
 	"shoal/node/statedir"
 	"shoal/raftstore/state"
@@ -16,7 +17,7 @@ import (
 
 // tellLevel answers a manager's question which version of shoal runs here.
 func (m *member) tellLevel(w http.ResponseWriter, r *http.Request) {
-	wire.WriteJSON(w, manager.Release{Version: m.cfg.Version, Level: m.cfg.Level})
+	wire.WriteJSON(w, api.Release{Version: m.cfg.Version, Level: m.cfg.Level})
 }
 
 // noteLevel remembers the cluster's feature level beside the log that holds what
@@ -46,14 +47,41 @@ func (m *member) awaitUpgrade(ctx context.Context, why error) error {
 	return nil
 }
 
-// capabilities are those of this node's worker. Tests emulate version 0.1.0,
-// which has none, with Config.Level.
+// capabilities are those of this node's worker.
 func (m *member) capabilities() []string {
-	if m.cfg.Level < state.LevelCapabilities {
-		return nil
-	}
 	if _, hasVolumes := m.cfg.WorkerEngine.(volume.Host); m.cfg.WorkerEngine != nil && !hasVolumes {
 		return assignment.Capabilities()
 	}
 	return append(assignment.Capabilities(), assignment.CapabilityVolumes)
+}
+
+// checkPeers refuses to start beside a daemon that is too old for this version, before anything on the host or
+// in the cluster is changed. Once a start has found none, the managers refuse those that appear later.
+func (m *member) checkPeers(ctx context.Context) error {
+	record := m.record.Load()
+	if record.PeerLevel >= api.OldestLevel {
+		return nil
+	}
+	transport := manager.NewTransport(m.dialNode)
+	defer transport.CloseIdleConnections()
+	var isFinal bool
+	var err error
+	if hasLog := record.HasLog && m.checkLog() == nil; hasLog {
+		isFinal, err = manager.CheckStoredCluster(ctx, m.replica(), transport)
+	} else {
+		isFinal, err = manager.CheckManagers(ctx, m.otherManagers(), transport)
+	}
+	if isFinal {
+		m.remember(func(r *statedir.Record) { r.PeerLevel = api.OldestLevel })
+	}
+	return err
+}
+
+func (m *member) otherManagers() (addrs []string) {
+	for _, peer := range m.managers() {
+		if peer.NodeID != m.record.Load().NodeID {
+			addrs = append(addrs, peer.Addr)
+		}
+	}
+	return addrs
 }

@@ -7,8 +7,8 @@ import (
 	"shoal/api"
 	"shoal/api/imagespec"
 	"shoal/api/route"
-	"shoal/internal/httperr"
 	"shoal/internal/limit"
+	"shoal/internal/net/httperr"
 	"shoal/manager/authz"
 )
 

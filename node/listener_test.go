@@ -13,7 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"shoal/internal/limit"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/node/listener"
 )
 

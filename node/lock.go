@@ -12,7 +12,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/apierr"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/internal/wakeup"
 	"shoal/node/statedir"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/backoff"
-	"shoal/internal/durable"
-	"shoal/internal/pki"
+	"shoal/internal/host/durable"
+	"shoal/internal/net/pki"
 	"shoal/manager"
 	"shoal/node/statedir"
 	"shoal/raftstore"

@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"time"
 
-	"shoal/internal/httperr"
 	"shoal/internal/limit"
+	"shoal/internal/net/httperr"
 )
 
 const (

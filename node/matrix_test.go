@@ -22,12 +22,12 @@ import (
 
 	"shoal/api"
 	"shoal/api/route"
-	"shoal/internal/pki"
-	"shoal/internal/wire"
+	"shoal/internal/net/pki"
+	"shoal/internal/net/wire"
 	"shoal/manager/authz"
 	"shoal/node/listener"
 	"shoal/raftstore/state"
-	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 // site is a cluster of two managers. Their route.Node handlers do nothing; all
@@ -63,7 +63,7 @@ func startNode(t *testing.T) *Node {
 	// A random loopback address keeps concurrent test runs apart.
 	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.N(250), rand.N(250), 1+rand.N(250))
 	n.cfg.ListenAddr, n.cfg.AdvertiseAddr, n.cfg.MetricsAddr = host+":2377", host, host+":9323"
-	n.cfg.Socket, n.cfg.WorkerEngine = filepath.Join(t.TempDir(), "s"), engine.NewFake()
+	n.cfg.Socket, n.cfg.WorkerEngine = filepath.Join(t.TempDir(), "s"), enginetest.NewFake()
 	own := n.endpoints()
 	for pattern := range own {
 		own[pattern] = func(http.ResponseWriter, *http.Request) {}

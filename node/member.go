@@ -13,10 +13,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/gossip"
 	"shoal/internal/backoff"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager"
 	"shoal/node/engineproxy"
 	"shoal/node/listener"
@@ -122,6 +122,9 @@ func (m *member) role() pki.Role {
 // run takes part in the cluster until ctx ends or something essential fails.
 func (m *member) run(ctx context.Context) error {
 	if err := m.load(); err != nil {
+		return err
+	}
+	if err := m.checkPeers(ctx); err != nil {
 		return err
 	}
 	if err := m.prepareAddresses(ctx); err != nil {

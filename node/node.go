@@ -23,8 +23,9 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
 	"shoal/internal/limit"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/node/engineproxy"
+	"shoal/node/migrate"
 	"shoal/node/statedir"
 	"shoal/node/tasksocket"
 	"shoal/raftstore/state"
@@ -60,6 +61,9 @@ func Run(ctx context.Context, cfg Config) error {
 		return err
 	}
 	defer statedir.Release(lock)
+	if err := migrate.Run(cfg.dir()); err != nil {
+		return err
+	}
 	n, err := newNode(cfg)
 	if err != nil {
 		return err

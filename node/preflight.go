@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"shoal/api"
-	"shoal/internal/wire"
+	"shoal/internal/net/wire"
 	"shoal/overlay/check"
 )
 

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/wakeup"
-	"shoal/node/internal/address"
+	"shoal/node/address"
 	"shoal/node/statedir"
 	"shoal/overlay/link"
 )

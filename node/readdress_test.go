@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/node/statedir"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager"
 	"shoal/node/statedir"
 )

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"os"
 
-	"shoal/internal/datakey"
+	"shoal/internal/net/pki"
 	"shoal/manager"
 	"shoal/node/statedir"
 )
@@ -56,7 +56,7 @@ func (m *member) beginKey(unlockKey []byte, root string) error {
 	defer m.mu.Unlock()
 	known := m.record.Load().KeyRoot
 	relock := !bytes.Equal(unlockKey, m.unlockKey)
-	if !relock && (known == root || len(m.key) > datakey.Size) {
+	if !relock && (known == root || len(m.key) > pki.DataKeySize) {
 		return nil
 	}
 	keys := m.key
@@ -74,7 +74,7 @@ func (m *member) beginKey(unlockKey []byte, root string) error {
 		m.record.Store(&next)
 		return next.Save(m.cfg.dir().Record())
 	default:
-		keys = append(datakey.New(), m.key...)
+		keys = append(pki.NewDataKey(), m.key...)
 	}
 	if err := statedir.WriteDataKey(m.cfg.dir().DataKey(), keys, unlockKey); err != nil {
 		return err
@@ -86,7 +86,7 @@ func (m *member) beginKey(unlockKey []byte, root string) error {
 func (m *member) rekeying() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.key) > datakey.Size
+	return len(m.key) > pki.DataKeySize
 }
 
 // finishKey seals all that this node has on disk with its new data key, then
@@ -100,7 +100,7 @@ func (m *member) finishKey(ctx context.Context, mgr *manager.Manager, root strin
 			return err
 		}
 	}
-	key := keys[:datakey.Size:datakey.Size]
+	key := keys[:pki.DataKeySize:pki.DataKeySize]
 	if err := m.credential.Load().Reseal(key); err != nil {
 		return fmt.Errorf("encrypt the private key: %w", err)
 	}

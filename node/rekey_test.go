@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"shoal/internal/datakey"
+	"shoal/internal/net/pki"
 	"shoal/node/statedir"
 )
 
@@ -19,7 +19,7 @@ func TestADataKeyIsReplacedWhenTheClustersKeysChange(t *testing.T) {
 	}
 	m := newMember(&Node{cfg: c}, &statedir.Record{Version: statedir.RecordVersion, NodeID: "n1", ClusterID: "c1"}, nil)
 	m.key = key
-	unlockKey := datakey.New()
+	unlockKey := pki.NewDataKey()
 	for _, step := range []struct {
 		what      string
 		unlockKey []byte
@@ -37,7 +37,7 @@ func TestADataKeyIsReplacedWhenTheClustersKeysChange(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, _, err := statedir.LoadDataKey(c.dir().DataKey(), step.unlockKey)
-		if err != nil || len(got) != step.keys*datakey.Size || !bytes.Equal(got, m.key) || !bytes.HasSuffix(got, key) {
+		if err != nil || len(got) != step.keys*pki.DataKeySize || !bytes.Equal(got, m.key) || !bytes.HasSuffix(got, key) {
 			t.Errorf("%s: %d bytes in %s, err %v", step.what, len(got), filepath.Base(c.dir().DataKey()), err)
 		}
 		if err := m.saveRecord(); err != nil {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/node/internal/address"
+	"shoal/node/address"
 	"shoal/node/statedir"
 )
 

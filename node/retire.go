@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"shoal/internal/httperr"
-	"shoal/internal/pki"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/pki"
 	"shoal/manager"
 )
 
@@ -14,7 +14,7 @@ import (
 // that says so is the leader's to give. The answer is 200 once no manager runs
 // here and the log of an earlier one is forgotten.
 func (m *member) retire(w http.ResponseWriter, r *http.Request) {
-	if own, meant := m.record.Load().NodeID, r.URL.Query().Get(manager.ParamNode); meant != "" && meant != own {
+	if own, meant := m.record.Load().NodeID, r.URL.Query().Get(manager.ParamNode); meant != own {
 		httperr.WriteStatus(w, http.StatusConflict, fmt.Errorf("this is node %s, not %s", own, meant))
 		return
 	}

@@ -5,7 +5,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager"
 	"shoal/node/statedir"
 )
@@ -21,7 +21,7 @@ func TestRetireByIdentity(t *testing.T) {
 		want    int
 	}{
 		{pki.RoleManager, true, "w1", http.StatusOK},
-		{pki.RoleManager, true, "", http.StatusOK}, // by an earlier version
+		{pki.RoleManager, true, "", http.StatusConflict},
 		{pki.RoleManager, true, "w0", http.StatusConflict},
 		{pki.RoleManager, false, "w1", http.StatusConflict},
 		{pki.RoleWorker, true, "w1", http.StatusForbidden},

@@ -15,12 +15,12 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api"
-	"shoal/api/assignment"
+	"shoal/core/assignment"
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/internal/noderpc"
-	"shoal/internal/pki"
-	"shoal/internal/wire"
+	"shoal/internal/net/pki"
+	"shoal/internal/net/wire"
 	"shoal/manager"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/httperr"
-	"shoal/internal/pki"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/pki"
 	managerapi "shoal/manager/api"
 	"shoal/manager/authz"
 	"shoal/node/authn"

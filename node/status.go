@@ -13,9 +13,9 @@ import (
 
 	"shoal/api"
 	"shoal/api/access"
-	"shoal/api/assignment"
-	"shoal/internal/pki"
-	"shoal/internal/wire"
+	"shoal/core/assignment"
+	"shoal/internal/net/pki"
+	"shoal/internal/net/wire"
 	"shoal/manager"
 	"shoal/manager/authz"
 	"shoal/node/statedir"
@@ -32,7 +32,7 @@ func (n *Node) problems(_ http.ResponseWriter, r *http.Request) ([]api.Problem, 
 	if err != nil {
 		return nil, err
 	}
-	return mgr.Problems(r.Context(), authz.CallerOf(r.Context()).Rights)
+	return mgr.Problems(authz.CallerOf(r.Context()).Rights)
 }
 
 // leaseHealth names the services that this node has stopped on its own. No manager may know of that yet.

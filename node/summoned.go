@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"shoal/internal/apierr"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager"
 	"shoal/node/statedir"
 )

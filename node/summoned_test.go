@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/pki"
-	"shoal/internal/wire"
+	"shoal/internal/net/pki"
+	"shoal/internal/net/wire"
 	"shoal/manager"
 	"shoal/node/statedir"
 )

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"shoal/api"
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/pki"
-	"shoal/internal/publicaddr"
-	"shoal/manager/validate"
-	"shoal/node/internal/address"
+	"shoal/internal/net/nodeaddr"
+	"shoal/internal/net/pki"
+	"shoal/manager/plan/validate"
+	"shoal/node/address"
 	"shoal/overlay"
 	"shoal/overlay/tunnel"
 	"shoal/raftstore/state"
@@ -32,9 +32,9 @@ const (
 // firstTransport returns the settings of a new cluster. It encrypts by default if its traffic may cross the internet.
 func (n *Node) firstTransport(request api.InitRequest, addrs address.Set, dataPathPort uint32) (state.Transport, error) {
 	advertised, _ := netip.ParseAddrPort(addrs.Advertise) // checked when it was chosen
-	isExposed := publicaddr.Is(cmp.Or(addrs.DataPath.Addr, advertised.Addr())) || addrs.BehindNAT && !addrs.DataPath.Addr.IsValid()
+	isExposed := nodeaddr.IsPublic(cmp.Or(addrs.DataPath.Addr, advertised.Addr())) || addrs.BehindNAT && !addrs.DataPath.Addr.IsValid()
 	isRealHost := n.cfg.WorkerEngine == nil
-	canEncrypt := n.cfg.Level >= state.LevelTransport && (!isRealHost || tunnel.Available())
+	canEncrypt := !isRealHost || tunnel.Available()
 	t, err := validate.MergeTransport(state.Transport{Encrypt: isExposed && isRealHost && canEncrypt}, request.Transport, dataPathPort)
 	if err == nil && t.Encrypt && !canEncrypt {
 		err = apierr.Precondition(`this host cannot encrypt: run "modprobe wireguard" or "modprobe tun", or pass --encrypt none`)
@@ -68,11 +68,12 @@ func (n *Node) confirmDataPath(ctx context.Context, m *member, warn func([]strin
 	}
 	obstacle := fmt.Sprintf("no manager responds on port %d/udp, which carries container traffic: "+
 		"allow that port to the managers, in firewalls and security groups", port)
-	// A manager of an earlier version sends no probes, and its firewall may drop those of this node.
+	// If no probe arrives either, a firewall may be dropping only the probes.
 	isCertain := usesTunnel || receives
 	if !isCertain || m.role() == pki.RoleManager {
 		warn([]string{obstacle})
 		return nil
 	}
-	return errors.Join(apierr.Precondition("%s, and join again", obstacle), n.leaveLocked(context.WithoutCancel(ctx), true))
+	_, err := n.leaveLocked(context.WithoutCancel(ctx), true)
+	return errors.Join(apierr.Precondition("%s, and join again", obstacle), err)
 }

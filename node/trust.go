@@ -3,7 +3,7 @@ package node
 import (
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // trust is what this node tells the managers of its certificate.

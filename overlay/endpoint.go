@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"shoal/api"
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay/dns"
 	"shoal/overlay/filter"
 )

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // markLost keeps the tasks on lost peers out of the names that stand for all tasks of a service,

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"shoal/api"
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 func lost(nodeIDs ...string) map[string]bool {

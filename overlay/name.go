@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 
-	"shoal/internal/meshaddr"
-	"shoal/internal/nodeport"
+	"shoal/internal/net/nodeaddr"
 )
 
 // Names in the kernel. The engine makes the bridges, under the names that it is
@@ -18,9 +17,9 @@ const (
 
 // Numbers that all nodes of a cluster share.
 const (
-	DefaultPort = nodeport.VXLAN          // UDP, VXLAN: Docker Swarm's default
-	TunnelPort  = nodeport.Tunnel         // UDP, WireGuard: next to gossip
-	SealedPort  = nodeport.EncryptedVXLAN // UDP, VXLAN inside of tunnels: never seen outside
+	DefaultPort = nodeaddr.VXLAN          // UDP, VXLAN: Docker Swarm's default
+	TunnelPort  = nodeaddr.Tunnel         // UDP, WireGuard: next to gossip
+	SealedPort  = nodeaddr.EncryptedVXLAN // UDP, VXLAN inside of tunnels: never seen outside
 	MeshVNI     = 4095                    // below Swarm's first, 4096
 	DefaultMTU  = 1450                    // what Swarm's overlays have
 )
@@ -33,4 +32,6 @@ func VXLAN(vni uint32) string { return fmt.Sprintf("shoalx%x", vni) }
 
 // MeshAddrs are the fixed addresses in a node's mesh subnet: the gateway of its
 // tasks, on MeshBridge; the end of its tunnels; and its own, on MeshLink.
-func MeshAddrs(subnet netip.Prefix) (gateway, tunnel, self netip.Addr) { return meshaddr.Of(subnet) }
+func MeshAddrs(subnet netip.Prefix) (gateway, tunnel, self netip.Addr) {
+	return nodeaddr.MeshAddr(subnet)
+}

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay/dns"
 )
 

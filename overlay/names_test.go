@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay/dns"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // A big cluster: what its nodes have to be able to keep up with.

@@ -27,7 +27,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/internal/backoff"
 	"shoal/internal/tick"
 	"shoal/internal/wakeup"

@@ -10,12 +10,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay/dns"
 	"shoal/overlay/filter"
 	"shoal/overlay/hold"
-	"shoal/overlay/internal/peerpath"
 	"shoal/overlay/link"
+	"shoal/overlay/peerpath"
 	"shoal/overlay/sandbox"
 	"shoal/overlay/tunnel"
 )

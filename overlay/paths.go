@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"shoal/api/assignment"
-	"shoal/internal/meshaddr"
-	"shoal/overlay/internal/peerpath"
+	"shoal/core/assignment"
+	"shoal/internal/net/nodeaddr"
 	"shoal/overlay/link"
+	"shoal/overlay/peerpath"
 	"shoal/overlay/tunnel"
 )
 
@@ -57,7 +57,7 @@ func (p *planner) paths() {
 		if p.sendsEncrypted() {
 			path.FullSize += vxlanOver4
 		} else {
-			_, path.Mesh = meshaddr.IPv4(peer.Mesh)
+			_, path.Mesh = nodeaddr.MeshIPv4(peer.Mesh)
 		}
 		if usesTunnel && p.w.tunnel != nil && p.tunnelAddr(peer).IsValid() {
 			p.addTunnelPath(&path, peer)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay/link"
 )
 

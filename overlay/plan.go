@@ -7,11 +7,11 @@ import (
 	"net/netip"
 	"slices"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay/filter"
 	"shoal/overlay/hold"
-	"shoal/overlay/internal/peerpath"
 	"shoal/overlay/link"
+	"shoal/overlay/peerpath"
 	"shoal/overlay/tunnel"
 )
 
@@ -90,7 +90,7 @@ func plan(k assignment.Known, f facts) wants {
 	p.candidates = map[string][]*assignment.Endpoint{}
 	p.w.filter = filter.Want{
 		MeshBridge: MeshBridge, MeshLink: MeshLink, TunnelLink: TunnelLink,
-		Port: p.port, SealedPort: SealedPort, Resolver: f.resolver, Groups: k.GatewayGroups,
+		Port: p.port, SealedPort: SealedPort, Resolver: f.resolver,
 	}
 	p.mtu = PathMTU(k.Config, p.mtu)
 	p.v6 = p.v6 && p.meshMTU() >= MinIPv6MTU

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay/filter"
 	"shoal/overlay/link"
 )

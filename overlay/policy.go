@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"shoal/api/assignment"
 	"shoal/api/netpolicy"
+	"shoal/core/assignment"
 	"shoal/overlay/filter"
 )
 

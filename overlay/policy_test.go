@@ -3,8 +3,8 @@ package overlay
 import (
 	"testing"
 
-	"shoal/api/assignment"
 	"shoal/api/netpolicy"
+	"shoal/core/assignment"
 )
 
 func TestPolicyLastsUntilTheTaskIsGone(t *testing.T) {

@@ -3,7 +3,7 @@ package overlay
 import (
 	"net/netip"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay/filter"
 	"shoal/overlay/link"
 )

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"net/netip"
 
-	"shoal/api/assignment"
-	"shoal/internal/meshaddr"
+	"shoal/core/assignment"
+	"shoal/internal/net/nodeaddr"
 	"shoal/overlay/link"
 	"shoal/overlay/tunnel"
 )
@@ -66,7 +66,7 @@ func (p *planner) tunnelAddr(peer assignment.Peer) netip.Addr {
 	if len(peer.TunnelKey) != tunnelKeySize {
 		return netip.Addr{}
 	}
-	addr, _ := meshaddr.IPv4(peer.Mesh)
+	addr, _ := nodeaddr.MeshIPv4(peer.Mesh)
 	return addr
 }
 

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay/filter"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"shoal/api"
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 func TestPlanWeighsCandidates(t *testing.T) {

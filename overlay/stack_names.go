@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/api/assignment"
 	"shoal/api/stackspec"
+	"shoal/core/assignment"
 )
 
 // Two connected stacks may both have a service called db. Each must keep reaching its own.

@@ -1,6 +1,6 @@
 package overlay
 
-import "shoal/api/assignment"
+import "shoal/core/assignment"
 
 // staleNetworks are the networks whose names may not be the same any more. What
 // did not change has the same slices: Known.With shares them.

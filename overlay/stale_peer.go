@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay/filter"
 )
 

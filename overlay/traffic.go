@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/usage"
+	"shoal/core/assignment"
 	"shoal/overlay/filter"
 )
 

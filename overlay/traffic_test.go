@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/usage"
+	"shoal/core/assignment"
 	"shoal/internal/backoff"
 	"shoal/overlay/filter"
 	"shoal/overlay/hold"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/internal/wakeup"
 	"shoal/overlay/filter"
 	"shoal/overlay/hold"

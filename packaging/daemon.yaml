@@ -28,8 +28,7 @@
 # Remove images that no revision has used for this long. 0 turns it off, and so does image-gc-free: 0.
 #image-expiry: 72h
 
-# Keep the logs of removed tasks for this long, within this much disk space. 0 deletes them, and is the default on a
-# node that was upgraded from 1.1 or earlier.
+# Keep the logs of removed tasks for this long, within this much disk space. 0 deletes them.
 #log-retention: 7d
 #log-max-size: 1G
 

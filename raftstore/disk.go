@@ -17,7 +17,7 @@ import (
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 )
 
 // disk is where raft keeps its log, its vote and its snapshots.

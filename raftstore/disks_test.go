@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // member is a manager as a process of its own, which opens its store again

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // sector is what a disk writes whole or not at all.

@@ -16,8 +16,8 @@ func TestRaftVersionIsPinned(t *testing.T) {
 	mod, err := os.ReadFile("../go.mod")
 	must(t, err)
 	const module = "github.com/hashicorp/raft "
-	if !bytes.Contains(mod, []byte(module+"v1.7.3\n")) || bytes.Count(mod, []byte(module)) != 1 {
-		t.Error("raftstore depends on internals of hashicorp/raft v1.7.3: check each guard listed in store.go against the new source, then update this test")
+	if !bytes.Contains(mod, []byte(module+"v1.8.0\n")) || bytes.Count(mod, []byte(module)) != 1 {
+		t.Error("raftstore depends on internals of hashicorp/raft v1.8.0: check each guard listed in store.go against the new source, then update this test")
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 	"shoal/raftstore/state"
 )
 

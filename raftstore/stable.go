@@ -49,7 +49,7 @@ type stableStore struct {
 	fault *ioFault
 }
 
-// expectKey rejects keys that raft v1.7.3 does not use: they would be mistaken for
+// expectKey rejects keys that raft v1.8.0 does not use: they would be mistaken for
 // the term or the vote.
 func expectKey(key []byte, known ...string) error {
 	if !slices.Contains(known, string(key)) {

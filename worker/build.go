@@ -6,10 +6,10 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/internal/hostinfo"
-	"shoal/internal/imagebuild"
+	"shoal/core/imagebuild"
+	"shoal/internal/host/hostinfo"
+	"shoal/worker/builder"
 	"shoal/worker/engine"
-	"shoal/worker/internal/builder"
 	"shoal/worker/usage"
 )
 

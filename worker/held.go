@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/wakeup"
 	"shoal/worker/network"
 )
@@ -23,6 +23,7 @@ type memory struct {
 	Orphans *network.Orphans `json:"orphans,omitempty"`
 	// Configs are those of Tasks. Secrets are never saved.
 	Configs []assignment.Value `json:"configs,omitempty"`
+	Writers writers            `json:"writers,omitempty"`
 }
 
 type specKey struct {
@@ -41,6 +42,7 @@ type held struct {
 	mu    sync.Mutex
 	known map[string]assignment.Task
 	mgrs  []assignment.Manager
+	wrote writers
 	at    uint64 // index up to which a manager has confirmed the tasks
 	full  bool   // a manager has sent the whole set in this life
 }
@@ -52,11 +54,15 @@ func newHeld(m memory) *held {
 		specs[specKey{m.Specs[i].ServiceID, m.Specs[i].Revision}] = &m.Specs[i]
 	}
 	h.wasInactive = map[string]bool{}
+	h.wrote = m.Writers
 	for _, t := range m.Tasks {
 		t.Spec = specs[specKey{t.ServiceID, t.Revision}]
 		h.known[t.ID] = t
 		if m.Fabric != nil && m.Fabric.Endpoints[t.ID].Inactive {
 			h.wasInactive[t.ID] = true
+		}
+		if hasStarted(t.Status.State) && !h.wrote.has(t.ServiceName) { // version 1.2.0 has started it
+			h.wrote = h.wrote.with(t)
 		}
 	}
 	return h
@@ -67,7 +73,7 @@ func newHeld(m memory) *held {
 func (h *held) memory() memory {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	m := memory{Tasks: h.tasksLocked(), Managers: slices.Clone(h.mgrs)}
+	m := memory{Tasks: h.tasksLocked(), Managers: slices.Clone(h.mgrs), Writers: h.wrote}
 	at := map[specKey]int{}
 	for _, t := range m.Tasks {
 		if t.Spec == nil {
@@ -173,7 +179,7 @@ func (h *held) remembered() *assignment.Held {
 	if h.full || !h.hasRecord {
 		return nil
 	}
-	report := &assignment.Held{}
+	report := &assignment.Held{Writers: h.wrote}
 	for _, t := range h.tasksLocked() {
 		if t.Desired < taskstate.Shutdown {
 			report.Tasks = append(report.Tasks, assignment.HeldTask{Task: t, SpecSum: t.Spec.Sum(), Inactive: h.wasInactive[t.ID]})
@@ -186,8 +192,12 @@ func (h *held) setStatus(taskID string, s taskstate.Status) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if t, ok := h.known[taskID]; ok {
+		isStart := t.Status.State < taskstate.Starting && hasStarted(s.State)
 		t.Status = s
 		h.known[taskID] = t
+		if isStart {
+			h.wrote = h.wrote.with(t)
+		}
 		h.touchLocked()
 	}
 }

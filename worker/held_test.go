@@ -3,7 +3,7 @@ package worker
 import (
 	"testing"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 func TestRememberedTasksSayWhichHadNoTraffic(t *testing.T) {

@@ -9,13 +9,14 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
-	"shoal/internal/guard"
+	"shoal/api"
+	"shoal/core/assignment"
+	"shoal/internal/backoff"
 	"shoal/overlay"
-	"shoal/overlay/check"
 	"shoal/overlay/dns"
 	"shoal/worker/ingress"
 	"shoal/worker/pathcheck"
+	"shoal/worker/volume/guard"
 )
 
 // The first arguments with which the worker runs its own program.
@@ -95,10 +96,10 @@ func (w *Worker) FabricConfig(ctx context.Context) assignment.FabricConfig {
 func (w *Worker) PathChecker() *pathcheck.Checker { return w.paths }
 
 // Findings returns the problems that only the worker knows of.
-func (w *Worker) Findings(ctx context.Context) (found []check.Finding) {
+func (w *Worker) Findings(ctx context.Context) (found []api.Finding) {
 	if conflicts := w.portConflicts(); len(conflicts) > 0 {
-		found = append(found, check.Finding{
-			Check: "published ports", Level: check.Warn,
+		found = append(found, api.Finding{
+			Check: "published ports", Level: api.Warn,
 			Detail: fmt.Sprintf("not published on this node because a host program listens there: %s", strings.Join(conflicts, ", ")),
 			Remedy: "stop that program (ss -tulpn shows it), or publish another port",
 		})
@@ -112,11 +113,28 @@ func (w *Worker) Findings(ctx context.Context) (found []check.Finding) {
 	}
 	// An unreachable engine is reported by its own check.
 	if names, _ := w.network.Outdated(ctx); len(names) > 0 {
-		found = append(found, check.Finding{
-			Check: "networks", Level: check.Warn,
-			Detail: fmt.Sprintf("created by an earlier release, so eth0 of their tasks is the gateway network: %s", strings.Join(names, ", ")),
-			Remedy: "remove standalone containers from these networks, then drain and reactivate the node",
-		})
+		found = append(found, api.Finding{Check: "networks", Level: api.Bad, Detail: outdatedDetail + ": " + strings.Join(names, ", "), Remedy: outdatedRemedy})
 	}
 	return found
+}
+
+const (
+	outdatedDetail = "created by an earlier release, so the egress and host-mode ports of their containers bypass network policies, " +
+		"and container names do not lead to other containers on this node"
+	outdatedRemedy = "remove standalone containers from these networks, then drain and reactivate the node"
+)
+
+// logOutdatedNetworks reports them once, as soon as the engine responds.
+func (w *Worker) logOutdatedNetworks(ctx context.Context) error {
+	retry := backoff.Backoff{Min: time.Second, Max: time.Minute}
+	names, err := w.network.Outdated(ctx)
+	for ; err != nil; names, err = w.network.Outdated(ctx) {
+		if err := retry.Wait(ctx); err != nil {
+			return err
+		}
+	}
+	if len(names) > 0 {
+		w.log.Error("networks are outdated", "networks", names, "detail", outdatedDetail, "remedy", outdatedRemedy)
+	}
+	return nil
 }

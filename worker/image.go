@@ -12,10 +12,10 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/opencontainers/go-digest"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
-	"shoal/internal/imagearchive"
+	"shoal/internal/docker/imagearchive"
+	"shoal/internal/net/httperr"
 	"shoal/worker/engine"
 	"shoal/worker/executor"
 	"shoal/worker/usage"

@@ -11,7 +11,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/worker/engine"
-	"shoal/worker/internal/imagegc"
+	"shoal/worker/images"
 )
 
 // OfferImage tells a client what it must upload of an image. The response depends only on the
@@ -45,7 +45,7 @@ func (w *Worker) UploadImage(ctx context.Context, rights access.Rights, offer st
 	if err != nil {
 		return stackspec.UploadedImage{}, err
 	}
-	return w.nameUpload(ctx, docker, repository, id, &imagegc.Upload{Stack: offer.Stack, ClientID: offer.ID, Layers: layers})
+	return w.nameUpload(ctx, docker, repository, id, &images.Upload{Stack: offer.Stack, ClientID: offer.ID, Layers: layers})
 }
 
 // AdoptImage lets an image that was built on this node's engine expire when no revision uses it.
@@ -86,7 +86,7 @@ func parseImageName(name string) (reference.Named, error) {
 	return named, nil
 }
 
-func (w *Worker) nameUpload(ctx context.Context, docker *engine.Engine, repository, id string, upload *imagegc.Upload) (stackspec.UploadedImage, error) {
+func (w *Worker) nameUpload(ctx context.Context, docker *engine.Engine, repository, id string, upload *images.Upload) (stackspec.UploadedImage, error) {
 	image := stackspec.UploadedImage{Name: repository + ":" + stackspec.UploadTag(id), ID: id}
 	if err := w.images.Adopt(ctx, id, image.Name, upload); err != nil {
 		return image, err

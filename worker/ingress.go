@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"net/netip"
 
-	"shoal/api/assignment"
 	ingressapi "shoal/api/ingress"
+	"shoal/core/assignment"
 	"shoal/internal/apierr"
 	"shoal/overlay/floating"
 	"shoal/worker/ingress"

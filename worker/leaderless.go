@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"shoal/api/assignment"
 	"shoal/api/stackspec"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 )
 
 // StoppedService is a service with a task on this node that is meant to run, but has ended.

@@ -5,12 +5,12 @@ import (
 	"log/slog"
 	"slices"
 
-	"shoal/api/assignment"
 	"shoal/api/stackspec"
-	"shoal/internal/guard"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/executor"
-	"shoal/worker/internal/lease"
+	"shoal/worker/volume/guard"
+	"shoal/worker/volume/lease"
 )
 
 // openLeases returns nil if this worker cannot run a guard. Its volumes then do not fail over.

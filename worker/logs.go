@@ -13,10 +13,11 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/tasklog"
+	"shoal/core/logsearch"
 	"shoal/internal/apierr"
 	"shoal/worker/engine"
 	"shoal/worker/executor"
-	"shoal/worker/internal/logstore"
+	"shoal/worker/logstore"
 	"shoal/worker/usage"
 )
 
@@ -48,10 +49,12 @@ func (w *Worker) saveLog(ctx context.Context, containerID string) {
 	}
 }
 
-// SearchLogs serves a tasklog.Search. Without a real engine it responds as a version that cannot search.
+// SearchLogs serves a tasklog.Search. Only a real engine has logs.
 func (w *Worker) SearchLogs(rw http.ResponseWriter, r *http.Request) error {
 	if w.logs == nil {
-		return errdefs.ErrNotFound
+		out := logsearch.NewResponse(rw)
+		defer out.Close()
+		return out.End(tasklog.End{})
 	}
 	var search tasklog.Search
 	if err := json.NewDecoder(io.LimitReader(r.Body, maxLogRequest)).Decode(&search); err != nil {

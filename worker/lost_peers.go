@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/internal/backoff"
 	"shoal/internal/tick"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 func TestLostPeers(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
-	"shoal/worker/engine"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
 )
 
 // gate is a data plane in which nothing comes into effect while it is shut.
@@ -100,7 +100,7 @@ func (m *manager) listen(t *testing.T, h *heard, enough func(*heard) bool) {
 
 func TestLineIsAcknowledgedOnceTheDataPlaneHasIt(t *testing.T) {
 	m, plane := newManager(t), newGate(true)
-	c := config(t, t.TempDir(), engine.NewFake("probe"), m)
+	c := config(t, t.TempDir(), enginetest.NewFake("probe"), m)
 	c.Plane = plane
 	_, halt := run(t, c)
 	defer halt()
@@ -120,7 +120,7 @@ func TestLineIsAcknowledgedOnceTheDataPlaneHasIt(t *testing.T) {
 }
 
 func TestTaskIsStoppedOnceWithdrawn(t *testing.T) {
-	m, fake := newManager(t), engine.NewFake("probe")
+	m, fake := newManager(t), enginetest.NewFake("probe")
 	_, halt := run(t, config(t, t.TempDir(), fake, m))
 	defer halt()
 	h := &heard{states: map[string]taskstate.Status{}}
@@ -144,7 +144,7 @@ func TestTaskIsStoppedOnceWithdrawn(t *testing.T) {
 }
 
 func TestNetworksAreRemembered(t *testing.T) {
-	dir, fake, m := t.TempDir(), engine.NewFake("probe"), newManager(t)
+	dir, fake, m := t.TempDir(), enginetest.NewFake("probe"), newManager(t)
 	w, halt := run(t, config(t, dir, fake, m))
 	m.downs <- overlayLine(9)
 	m.until(t, "t1", taskstate.Running)
@@ -175,7 +175,7 @@ func TestNetworksAreRemembered(t *testing.T) {
 }
 
 func TestTunnelKeyMustBeOne(t *testing.T) {
-	c := config(t, t.TempDir(), engine.NewFake("probe"), nil)
+	c := config(t, t.TempDir(), enginetest.NewFake("probe"), nil)
 	c.TunnelKey = []byte("short")
 	if _, err := New(c); err == nil {
 		t.Error("a key of 5 bytes was accepted")

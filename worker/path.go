@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"net/netip"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // PathReport returns the nodes from which this one receives nothing.

@@ -3,7 +3,7 @@ package worker
 import (
 	"context"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // noPlane is the data plane of a worker whose engine is not one of this host:

@@ -9,10 +9,10 @@ import (
 	"net/netip"
 	"slices"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/internal/apierr"
 	"shoal/worker/ingress"
-	"shoal/worker/internal/routecheck"
+	"shoal/worker/probe"
 )
 
 func changesServices(down assignment.Down) bool {
@@ -76,7 +76,7 @@ func (w *Worker) dialAsProxy(ctx context.Context, to netip.AddrPort) (net.Conn, 
 }
 
 func (w *Worker) sendRequest(ctx context.Context, to netip.Addr, r assignment.RouteRequest) assignment.Response {
-	return routecheck.Send(ctx, w.dialAsProxy, to, r)
+	return probe.CheckRoutes(ctx, w.dialAsProxy, to, r)
 }
 
 // CheckRoutes tells a manager how a task of this node responds on the paths of its routes.
@@ -97,5 +97,5 @@ func (w *Worker) CheckRoutes(_ http.ResponseWriter, r *http.Request) ([]assignme
 	if i < 0 || task.NodeID != w.cfg.NodeID || w.plane == nil {
 		return nil, apierr.NotFound("task", check.TaskID)
 	}
-	return routecheck.Sample(r.Context(), w.dialAsProxy, task.Mesh[i], check), nil
+	return probe.SampleRoutes(r.Context(), w.dialAsProxy, task.Mesh[i], check), nil
 }

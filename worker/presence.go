@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/worker/engine"
 )
 

@@ -26,6 +26,9 @@ func Purge(ctx context.Context, engineHost string, eng Engine, clusterID, fileDi
 	}
 	// Scratch volumes on disk are removed with the worker's directory.
 	volumes := taskvolume.New(taskvolume.Config{RunDir: taskVolumeDir(fileDir)})
+	if host, isSimulated := eng.(volume.Host); isSimulated {
+		eng = simulatedEngine{Engine: eng, volumes: volume.New(volume.Config{Host: host, Log: slog.Default()})}
+	}
 	if eng != nil {
 		return errors.Join(purgeEngine(ctx, eng, clusterID), files.Close(), volumes.Close())
 	}
@@ -39,14 +42,17 @@ func Purge(ctx context.Context, engineHost string, eng Engine, clusterID, fileDi
 	return errors.Join(purgeEngine(ctx, trashing, clusterID), overlay.Purge(), files.Close(), volumes.Close())
 }
 
-// UnmountVolumes unmounts the storage of a node that has left, as far as it is unused. Call it after Purge.
-func UnmountVolumes(ctx context.Context, engineHost string, log *slog.Logger) error {
+// ReleaseVolumes lets Compose use the volumes of a node that has left, and unmounts its storage as far as that is
+// unused. Call it after Purge. The notes are those of volume.Agent.Release.
+func ReleaseVolumes(ctx context.Context, engineHost string, log *slog.Logger) (notes []string, _ error) {
 	docker, err := engine.New(engine.Config{Host: engineHost})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer docker.Close() //nolint:errcheck // nothing is written to its connections then
-	return volume.New(volume.Config{Engine: docker, Log: log}).UnmountAll(ctx)
+	agent := volume.New(volume.Config{Engine: docker, Log: log})
+	notes, err = agent.Release(ctx)
+	return notes, errors.Join(err, agent.UnmountAll(ctx))
 }
 
 func purgeEngine(ctx context.Context, eng Engine, clusterID string) error {

@@ -35,12 +35,27 @@ func (w *Worker) measureSpace(_ http.ResponseWriter, r *http.Request) (space api
 	}
 	stateDir := filepath.Dir(w.cfg.Dir)
 	space.Containers = measured.WritableLayers + treeSize(ctx, filepath.Join(root, "containers"))
-	space.Volumes = measured.Volumes + treeSize(ctx, filepath.Join(root, "shoal-volumes"))
+	if space.Volumes, err = w.unmeasuredVolumes(ctx, root); err != nil {
+		return space, fmt.Errorf("list the volumes: %w", err)
+	}
+	space.Volumes += measured.Volumes
 	space.SavedLogs = treeSize(ctx, filepath.Join(w.cfg.Dir, "logs"))
 	space.State = max(treeSize(ctx, stateDir)-space.SavedLogs, 0)
 	space.Disks = usage.Disks(root, stateDir)
 	space.Other = otherSpace(space)
 	return space, ctx.Err()
+}
+
+// unmeasuredVolumes returns the size of the volumes in the engine's data root that the engine does not measure.
+func (w *Worker) unmeasuredVolumes(ctx context.Context, root string) (size int64, err error) {
+	var dirs []string
+	if w.volumes != nil {
+		dirs, err = w.volumes.ProtectedDirs(ctx)
+	}
+	for _, dir := range append(dirs, filepath.Join(root, "shoal-volumes")) {
+		size += treeSize(ctx, dir)
+	}
+	return size, err
 }
 
 func otherSpace(s apiusage.Space) int64 {

@@ -16,11 +16,10 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"shoal/api/runspec"
-	"shoal/internal/imagearchive"
+	"shoal/internal/docker/imagearchive"
 	"shoal/worker/engine"
 	"shoal/worker/executor"
-	"shoal/worker/internal/imageexport"
-	"shoal/worker/internal/imagegc"
+	"shoal/worker/images"
 	"shoal/worker/volume"
 )
 
@@ -32,7 +31,7 @@ const taskOOMScore = 500
 // they are in no spec and replace no task, and it records images for garbage collection.
 type taskEngine struct {
 	trashingEngine
-	images    *imagegc.Collector
+	images    *images.Collector
 	probeName string
 	log       *slog.Logger
 
@@ -43,22 +42,24 @@ type taskEngine struct {
 // newTaskEngine returns the engine for the executor, and sets w.images if that is a real one.
 func (w *Worker) newTaskEngine() Engine {
 	docker, ok := w.engine.(*engine.Engine)
-	if !ok {
+	if !ok && w.volumes != nil {
+		return simulatedEngine{Engine: w.engine, volumes: w.volumes}
+	} else if !ok {
 		return w.engine
 	}
-	w.images = imagegc.New(imagegc.Config{
+	w.images = images.New(images.Config{
 		Engine: docker, File: filepath.Join(w.cfg.Dir, "images.json"), Unused: w.cfg.UnusedImages, Log: w.log,
 		Spare: w.spareImageSpace, Vacate: w.vacateImage, Expiry: w.imageExpiry(),
 	})
 	w.builder = w.newBuilder(docker)
-	w.exports = imageexport.New(func(ctx context.Context, id string) (*imagearchive.Archive, error) {
+	w.exports = images.NewExportCache(func(ctx context.Context, id string) (*imagearchive.Archive, error) {
 		return spoolImage(ctx, docker, id)
 	})
 	trashing := trashingEngine{Engine: docker, volumes: w.volumes}
 	return &taskEngine{trashingEngine: trashing, images: w.images, probeName: "shoal-log-probe-" + w.cfg.NodeID, log: w.log}
 }
 
-// trashingEngine saves the data that a container has outside its named mounts before it removes the container.
+// trashingEngine saves the data in the anonymous volumes of the containers that it removes.
 type trashingEngine struct {
 	*engine.Engine
 	volumes *volume.Agent // optional
@@ -66,12 +67,21 @@ type trashingEngine struct {
 
 // Remove implements executor.Engine.
 func (e trashingEngine) Remove(ctx context.Context, id string) error {
-	if e.volumes != nil {
-		if err := e.volumes.TrashAnonymous(ctx, id); err != nil {
-			return err
-		}
+	if e.volumes == nil {
+		return e.Engine.Remove(ctx, id)
 	}
-	return e.Engine.Remove(ctx, id)
+	return e.volumes.RemoveContainer(ctx, id)
+}
+
+// simulatedEngine is trashingEngine for a volume.Host.
+type simulatedEngine struct {
+	Engine
+	volumes *volume.Agent
+}
+
+// Remove implements executor.Engine.
+func (e simulatedEngine) Remove(ctx context.Context, id string) error {
+	return e.volumes.RemoveContainer(ctx, id)
 }
 
 // imageVolumes returns nil unless the volume agent has a real engine.
@@ -156,6 +166,14 @@ func (e *taskEngine) Create(ctx context.Context, s engine.Spec) (string, error) 
 		e.log.Warn("cannot read the engine's log settings; not adding log rotation", "container", s.Name, "error", err)
 	}
 	return e.Engine.Create(ctx, s)
+}
+
+// Remove implements executor.Engine.
+func (e *taskEngine) Remove(ctx context.Context, id string) error {
+	if e.volumes != nil {
+		defer e.volumes.ContainerRemoved()
+	}
+	return e.trashingEngine.Remove(ctx, id)
 }
 
 func (e *taskEngine) logDefaults(ctx context.Context, imageRef string) (container.LogConfig, error) {

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/api"
 	"shoal/api/usage"
-	"shoal/internal/taskstate"
-	"shoal/overlay/check"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
 )
 
@@ -51,7 +51,7 @@ func (w *Worker) configure(t assignment.Task, c *engine.Container) ([]netip.Addr
 	return mesh, nil
 }
 
-func (w *Worker) holdFindings() []check.Finding {
+func (w *Worker) holdFindings() []api.Finding {
 	if w.plane == nil {
 		return nil
 	}
@@ -59,8 +59,8 @@ func (w *Worker) holdFindings() []check.Finding {
 	if err == nil {
 		return nil
 	}
-	return []check.Finding{{
-		Check: "sleeping services", Level: check.Warn,
+	return []api.Finding{{
+		Check: "sleeping services", Level: api.Warn,
 		Detail: "this node refuses their connections instead of holding them: " + err.Error(),
 		Remedy: "install the kernel modules nfnetlink_queue and nft_queue, then restart the daemon",
 	}}

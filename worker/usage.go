@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 
 	apiusage "shoal/api/usage"
-	"shoal/internal/taskstate"
-	"shoal/internal/wire"
+	"shoal/core/taskstate"
+	"shoal/internal/net/wire"
 	"shoal/worker/engine"
 	"shoal/worker/usage"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // values are the secrets and configs that the worker has been sent for its

@@ -10,10 +10,10 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
-	"shoal/internal/tiertest"
-	"shoal/worker/engine"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/internal/test/tiertest"
+	"shoal/worker/engine/enginetest"
 )
 
 // withSecret is down with a task that has a secret.
@@ -56,7 +56,7 @@ func holds(t *testing.T, dir, text string) (found bool) {
 
 func TestSecretsAreInMemoryOnly(t *testing.T) {
 	tiertest.NeedsRoot(t, "change the owner of a file")
-	dir, fake, m := t.TempDir(), engine.NewFake("probe"), newManager(t)
+	dir, fake, m := t.TempDir(), enginetest.NewFake("probe"), newManager(t)
 	c := config(t, dir, fake, m)
 	c.FileDir = shared(t)
 	w, halt := run(t, c)

@@ -13,8 +13,8 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/backoff"
-	"shoal/internal/datakey"
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
+	"shoal/internal/net/pki"
 )
 
 const (
@@ -50,8 +50,8 @@ func openVault(dir string, key []byte, clusterID, nodeID string) (*vault, error)
 }
 
 func checkKeys(keys []byte) error {
-	if len(keys) == 0 || len(keys)%datakey.Size != 0 {
-		return fmt.Errorf("worker's key has %d bytes, want %d: %w", len(keys), datakey.Size, errdefs.ErrInvalidArgument)
+	if len(keys) == 0 || len(keys)%pki.DataKeySize != 0 {
+		return fmt.Errorf("worker's key has %d bytes, want %d: %w", len(keys), pki.DataKeySize, errdefs.ErrInvalidArgument)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (v *vault) load() (memory, error) {
 	if !ok {
 		return memory{}, fmt.Errorf("%s is not a file of this worker: %w", v.path(), errdefs.ErrDataLoss)
 	}
-	text, err := datakey.Decrypt(v.keys, sealed, v.owner)
+	text, err := pki.Decrypt(v.keys, sealed, v.owner)
 	if err != nil {
 		return memory{}, fmt.Errorf("open %s: %w: %w", v.path(), errdefs.ErrDataLoss, err)
 	}
@@ -95,7 +95,7 @@ func (v *vault) save(m memory) error {
 	if err != nil {
 		return fmt.Errorf("encode assignments: %w", err)
 	}
-	sealed, err := datakey.Encrypt(v.keys, text, v.owner)
+	sealed, err := pki.Encrypt(v.keys, text, v.owner)
 	if err != nil {
 		return fmt.Errorf("encrypt assignments: %w", err)
 	}

@@ -24,24 +24,23 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/overlay"
 	"shoal/overlay/tunnel"
+	"shoal/worker/builder"
 	"shoal/worker/engine"
 	"shoal/worker/executor"
 	"shoal/worker/file"
+	"shoal/worker/images"
 	"shoal/worker/ingress"
-	"shoal/worker/internal/builder"
-	"shoal/worker/internal/imageexport"
-	"shoal/worker/internal/imagegc"
-	"shoal/worker/internal/lease"
-	"shoal/worker/internal/logstore"
+	"shoal/worker/logstore"
 	"shoal/worker/network"
 	"shoal/worker/pathcheck"
 	"shoal/worker/session"
 	"shoal/worker/usage"
 	"shoal/worker/volume"
+	"shoal/worker/volume/lease"
 )
 
 // Config is what a Worker needs. Zero values take the default named.
@@ -101,8 +100,7 @@ type Config struct {
 	UnusedImages func(context.Context, []assignment.Image) (ids []string, err error)
 	// ImageExpiry removes those images after this long, whatever the free space. It is off if it or ImageGCFree is 0.
 	ImageExpiry time.Duration
-	// LogRetention is how long the logs of removed tasks are kept; nil: a week, unless the node was upgraded from
-	// a version without that. LogMaxBytes bounds them; default: 1 GiB.
+	// LogRetention is how long the logs of removed tasks are kept; nil: a week. LogMaxBytes bounds them; default: 1 GiB.
 	LogRetention *time.Duration
 	LogMaxBytes  int64
 }
@@ -133,11 +131,11 @@ type Worker struct {
 	session  *session.Session
 	sampler  *usage.Sampler
 	presence *presence
-	images   *imagegc.Collector // nil with a fake engine
-	builder  *builder.Builder   // the same
-	exports  *imageexport.Cache // likewise
-	logs     *logstore.Store    // likewise
-	close    func() error       // of the engine
+	images   *images.Collector   // nil with a fake engine
+	builder  *builder.Builder    // the same
+	exports  *images.ExportCache // likewise
+	logs     *logstore.Store     // likewise
+	close    func() error        // of the engine
 
 	hasSession atomic.Bool
 	isOutdated atomic.Bool // see maxAbsence
@@ -321,6 +319,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return w.recordRunning(ctx) })
 	group.Go(func() error { return w.network.Run(ctx) })
+	group.Go(func() error { return w.logOutdatedNetworks(ctx) })
 	group.Go(func() error { return w.executor.Run(ctx) })
 	group.Go(func() error { return w.presence.while(ctx, w.log, w.session.Run) })
 	group.Go(func() error { return w.remember(ctx) })

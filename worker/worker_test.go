@@ -8,19 +8,20 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 	"go.uber.org/goleak"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
-	"shoal/worker/engine"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
 	"shoal/worker/session"
+	"shoal/worker/session/sessiontest"
 )
 
 const secret = "cmVnaXN0cnktcGFzc3dvcmQ="
@@ -37,12 +38,14 @@ type manager struct {
 
 func newManager(t *testing.T) *manager {
 	m := &manager{downs: make(chan assignment.Down, 10), ups: make(chan assignment.Up, 1000)}
-	server := httptest.NewUnstartedServer(http.HandlerFunc(m.serve))
-	server.Config.Protocols = new(http.Protocols)
-	server.Config.Protocols.SetUnencryptedHTTP2(true)
-	server.Start()
-	t.Cleanup(server.Close)
-	m.addr = server.Listener.Addr().String()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var serving sync.WaitGroup
+	serving.Go(func() { sessiontest.Serve(t.Context(), l, http.HandlerFunc(m.serve)) })
+	t.Cleanup(serving.Wait)
+	m.addr = l.Addr().String()
 	return m
 }
 
@@ -96,7 +99,7 @@ func (m *manager) until(t *testing.T, taskID string, state taskstate.State) {
 	}
 }
 
-func config(t *testing.T, dir string, fake *engine.Fake, m *manager) Config {
+func config(t *testing.T, dir string, fake *enginetest.Fake, m *manager) Config {
 	c := Config{
 		Dir: dir, FileDir: filepath.Join(dir, "files"), Key: bytes.Repeat([]byte{7}, 32), NodeID: "node1", ClusterID: "cluster1", Engine: fake,
 		Session: session.Config{Boot: "boot1"}, Log: slog.New(slog.DiscardHandler),
@@ -140,7 +143,7 @@ func down(id string, desired taskstate.State) assignment.Down {
 }
 
 func TestWorkerCarriesOutAndRemembers(t *testing.T) {
-	dir, fake, m := filepath.Join(t.TempDir(), "worker"), engine.NewFake("probe"), newManager(t)
+	dir, fake, m := filepath.Join(t.TempDir(), "worker"), enginetest.NewFake("probe"), newManager(t)
 	w, halt := run(t, config(t, dir, fake, m))
 	m.downs <- down("t1", taskstate.Running)
 	m.until(t, "t1", taskstate.Running)
@@ -196,7 +199,7 @@ func TestCredentialsAreKeptWhileATaskHasToPull(t *testing.T) {
 }
 
 func TestWorkerStartsWithoutManagers(t *testing.T) {
-	dir, fake := t.TempDir(), engine.NewFake("probe")
+	dir, fake := t.TempDir(), enginetest.NewFake("probe")
 	c := config(t, dir, fake, nil)
 	w, err := New(c)
 	if err != nil {
@@ -220,7 +223,7 @@ func TestWorkerStartsWithoutManagers(t *testing.T) {
 
 // startWatch tells when a container was started.
 type startWatch struct {
-	*engine.Fake
+	*enginetest.Fake
 	started chan struct{}
 }
 
@@ -231,7 +234,7 @@ func (s startWatch) Start(ctx context.Context, id string) error {
 
 func TestWorkerForgetsWhatItCannotRead(t *testing.T) {
 	dir := t.TempDir()
-	c := config(t, dir, engine.NewFake("probe"), nil)
+	c := config(t, dir, enginetest.NewFake("probe"), nil)
 	w, err := New(c)
 	if err != nil {
 		t.Fatal(err)

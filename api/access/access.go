@@ -24,7 +24,7 @@ type Rights struct {
 	// Grants lift restrictions of a deployer.
 	Grants []Grant `json:",omitempty"`
 	// Also has the further rules that a login has matched, none with a higher role. Use For before asking about a grant.
-	Also []Scope `json:",omitempty" level:"5"`
+	Also []Scope `json:",omitempty"`
 }
 
 // Covers reports whether a stack is in scope. Objects outside stacks have the empty name.
@@ -51,5 +51,5 @@ type Identity struct {
 	Rights
 	ExpiresAt time.Time `json:",omitzero"`
 	// Login is set for the token of a login with a provider.
-	Login Login `json:",omitzero" level:"4"`
+	Login Login `json:",omitzero"`
 }

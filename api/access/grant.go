@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/internal/lazyregexp"
+	"shoal/internal/text/lazyregexp"
 )
 
 // Grant is an exception for a deployer: one of the constants, or KIND:PATTERN for

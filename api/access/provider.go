@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/internal/lazyregexp"
+	"shoal/internal/text/lazyregexp"
 )
 
 // ProvidersPath is the route of providers.
@@ -54,8 +54,8 @@ type ProviderSpec struct {
 	Scopes []string `json:",omitempty"`
 	// CACert replaces the system's certificate authorities. It is in PEM.
 	CACert string `json:",omitempty"`
-	// Match defaults to MatchFirst. It is "" for a provider from before feature level 5, whose rules do not see UserInfo.
-	Match Match `json:",omitempty" level:"5"`
+	// Match defaults to MatchFirst. It is "" for a provider of 1.1.0, whose rules were written without UserInfo.
+	Match Match `json:",omitempty"`
 }
 
 // Match says which of the rules that match a user apply.
@@ -161,7 +161,7 @@ func CheckIssuerURL(text string) error {
 	return fmt.Errorf("%.100s does not use HTTPS, which is required except on the loopback address", text)
 }
 
-var numericID = regexp.MustCompile(`^[0-9]+$`)
+var numericID = lazyregexp.New(`^[0-9]+$`)
 
 // ValidateFor reports the first invalid field of a rule for a type of provider.
 func (r Rule) ValidateFor(t ProviderType) error {

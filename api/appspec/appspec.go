@@ -34,7 +34,7 @@ type Content struct {
 	// Sensitive are the strings to hide in plans, diffs, errors and hook logs. See [Mask].
 	Sensitive []string `json:",omitempty"`
 	// Settings have been applied to Spec and Hooks. They are the defaults of the next upgrade.
-	Settings *Settings `json:",omitempty" level:"3"`
+	Settings *Settings `json:",omitempty"`
 }
 
 // Settings are the options, other than values, that a revision was rendered with.
@@ -153,11 +153,11 @@ type Revision struct {
 	// Snapshot has the data as it was when an upgrade last replaced this revision.
 	Snapshot *Snapshot `json:",omitempty"`
 	// Author is the caller as the audit log names it.
-	Author string `json:",omitempty" level:"3"`
+	Author string `json:",omitempty"`
 	// SameAs is the first of the revisions that deploy the same stack; 0: this one.
-	SameAs uint64 `json:",omitempty" level:"3"`
+	SameAs uint64 `json:",omitempty"`
 	// Commit is zero unless its values or its chart came from Git. A rollback has that of RollbackTo.
-	Commit stackspec.Commit `json:",omitzero" level:"5"`
+	Commit stackspec.Commit `json:",omitzero"`
 }
 
 // Snapshot names the volume snapshots of one upgrade.

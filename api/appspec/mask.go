@@ -3,7 +3,7 @@ package appspec
 import (
 	"strings"
 
-	"shoal/internal/redact"
+	"shoal/internal/text/redact"
 )
 
 // Hidden replaces a sensitive value.

@@ -12,7 +12,7 @@ const (
 	DefaultHistoryMax = 10
 	MaxHistory        = 100
 	MaxHooks          = 100
-	// MaxSnapshots is the number of upgrades whose snapshots a release keeps.
+	// MaxSnapshots is the number of snapshots before successful changes that a volume keeps.
 	MaxSnapshots = 3
 	// MaxHookRuns is the number of hooks whose last run a release keeps.
 	MaxHookRuns = 10
@@ -31,7 +31,7 @@ type Options struct {
 	Description string        `json:",omitempty"`
 	// HistoryMax is the number of revisions to keep. The default is DefaultHistoryMax.
 	HistoryMax int `json:",omitempty"`
-	// Wait applies to installs, upgrades and rollbacks. Only the default works below feature level 3.
+	// Wait applies to installs, upgrades and rollbacks.
 	Wait Wait `json:",omitempty"`
 }
 
@@ -59,11 +59,11 @@ type Deploy struct {
 	Revision uint64
 	// Atomic rolls back if the operation fails.
 	Atomic bool `json:",omitempty"`
-	// Snapshot takes snapshots of the release's volumes before an upgrade.
+	// Snapshot has no effect. Upgrade hooks and new images of services with volumes always get a snapshot.
 	Snapshot bool `json:",omitempty"`
 	// TakeOwnership lets an install adopt an existing stack.
 	TakeOwnership bool `json:",omitempty"`
-	// Commit is recorded in the revision, from feature level 5 on.
+	// Commit is recorded in the revision.
 	Commit stackspec.Commit `json:",omitzero"`
 }
 
@@ -99,7 +99,7 @@ type Result struct {
 	Plan *stackspec.Plan `json:",omitempty"`
 	// RollbackTo is the revision that a rollback deploys again.
 	RollbackTo uint64 `json:",omitempty"`
-	// Volumes are those that an uninstall keeps, an upgrade snapshots, or a rollback restores.
+	// Volumes are those that an uninstall keeps, or a rollback restores.
 	Volumes  []string `json:",omitempty"`
 	Warnings []string `json:",omitempty"` // in addition to the plan's
 }
@@ -142,12 +142,12 @@ type StepType string
 
 // The types of steps.
 const (
-	StepSnapshot StepType = "snapshot" // of the volumes
+	StepSnapshot StepType = "snapshot" // only in operations of 1.2.0
 	StepHook     StepType = "hook"
 	StepDeploy   StepType = "deploy"  // the stack, until it converges
 	StepWait     StepType = "wait"    // until the stack converges, after a deploy with NoWait
-	StepStop     StepType = "stop"    // all services, before a restore
-	StepRestore  StepType = "restore" // the volumes
+	StepStop     StepType = "stop"    // only in operations of 1.2.0
+	StepRestore  StepType = "restore" // only in operations of 1.2.0
 	StepRemove   StepType = "remove"  // the stack
 )
 
@@ -180,7 +180,7 @@ type Step struct {
 	// Logs are the last lines of a test, a failed, kept or printed hook or a failed service, without sensitive values.
 	Logs string `json:",omitempty"`
 	// NoWait ends a deploy as soon as the services exist.
-	NoWait bool `json:",omitempty" level:"3"`
+	NoWait bool `json:",omitempty"`
 }
 
 // String describes the step, such as "pre-upgrade hook shop_migrate".

@@ -9,7 +9,7 @@ import (
 
 	"github.com/docker/go-units"
 
-	"shoal/internal/timeutil"
+	"shoal/internal/text/timeutil"
 )
 
 // key binds a key of the text form to a field.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"shoal/internal/keyvalue"
+	"shoal/internal/text/keyvalue"
 )
 
 // Pair is one key of a policy with its value. Order matters: "query", "field", "secret",

@@ -13,7 +13,7 @@ import (
 
 func validPolicies() map[string]autoscale.Policy {
 	prometheus := func(query string) []autoscale.External {
-		return []autoscale.External{{Kind: autoscale.Prometheus, Endpoint: autoscale.Endpoint{URL: "http://p:9090"}, Query: query, PerReplica: 5}}
+		return []autoscale.External{{Kind: autoscale.Prometheus, URL: "http://p:9090", Query: query, PerReplica: 5}}
 	}
 	return map[string]autoscale.Policy{
 		"cpu=70%,min=2,max=10":                   {Min: 2, Max: 10, CPU: autoscale.Target{Percent: 70}},
@@ -29,8 +29,8 @@ func validPolicies() map[string]autoscale.Policy {
 		`prometheus=http://p:9090,query=sum by (a,b) (x{c="d,)",e="\""}),per-replica=5,max=2`: {Min: 1, Max: 2, External: prometheus(`sum by (a,b) (x{c="d,)",e="\""})`)},
 		`prometheus=http://p:9090,query="a,\nb",per-replica=5,max=2`:                          {Min: 1, Max: 2, External: prometheus("a,\nb")},
 		"http=https://a/x?y=1,field=n,target=3,http=http://b,per-replica=4,secret=s,max=5,fallback=2": {Min: 1, Max: 5, Fallback: 2, External: []autoscale.External{
-			{Kind: autoscale.HTTP, Endpoint: autoscale.Endpoint{URL: "https://a/x?y=1"}, Field: "n", Target: 3},
-			{Kind: autoscale.HTTP, Endpoint: autoscale.Endpoint{URL: "http://b", Secret: "s"}, PerReplica: 4},
+			{Kind: autoscale.HTTP, URL: "https://a/x?y=1", Field: "n", Target: 3},
+			{Kind: autoscale.HTTP, URL: "http://b", Secret: "s", PerReplica: 4},
 		}},
 		"schedule=Mon-Fri 08:00-18:00,tz=Europe/Berlin,schedule-min=6,schedule=22:00-06:00,schedule-max=2": {Min: 1, Max: 6, Schedule: []autoscale.Window{
 			{Days: "Mon-Fri", From: "08:00", To: "18:00", Zone: "Europe/Berlin", Min: 6}, {From: "22:00", To: "06:00", Max: 2},

@@ -30,9 +30,9 @@ type Policy struct {
 
 	// RPS is the target of requests per second and replica through the service's routes, and InFlight that of
 	// unfinished requests per replica. A 95th percentile of their latency above P95 adds replicas.
-	RPS      float64       `json:",omitempty" level:"3"`
-	InFlight float64       `json:",omitempty" level:"3"`
-	P95      time.Duration `json:",omitempty" level:"3"`
+	RPS      float64       `json:",omitempty"`
+	InFlight float64       `json:",omitempty"`
+	P95      time.Duration `json:",omitempty"`
 
 	Up   Behavior `json:",omitzero"`
 	Down Behavior `json:",omitzero"`

@@ -37,7 +37,7 @@ const (
 	Advising State = "advising"
 	Paused   State = "paused"
 	Stopped  State = "stopped"  // scaled to zero by hand
-	Inactive State = "inactive" // mode is off, the label is invalid, or the cluster's feature level is too low
+	Inactive State = "inactive" // mode is off, or the label is invalid
 )
 
 // Observation is the input and outcome of one evaluation.
@@ -133,7 +133,7 @@ type Shortfall struct {
 	Constraints []string `json:",omitempty"` // that a new node must meet
 	Reason      string   // the most common reason why eligible nodes refuse a task
 	// AtQuota means that a quota, which Reason names, refuses the replicas. No webhook is called.
-	AtQuota bool `json:",omitempty" level:"4"`
+	AtQuota bool `json:",omitempty"`
 }
 
 // String returns, for example, "needs 1.5 more CPUs for 3 replicas".

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/timeutil"
+	"shoal/internal/text/timeutil"
 )
 
 // Limits of a policy.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/timeutil"
+	"shoal/internal/text/timeutil"
 )
 
 // Window narrows the replica range at certain times of the week.

@@ -11,7 +11,7 @@ import (
 	docker "github.com/docker/docker/client"
 
 	"shoal/api/access"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 )
 
 // Whoami returns the name and rights of this client's credential.

@@ -36,7 +36,7 @@ func accessRequests(ctx context.Context, c *client.Client) map[string]error {
 		"POST /shoal/v1/tokens/ci":                  c.UpdateToken(ctx, "ci", access.UpdateRequest{}),
 		"POST /shoal/v1/token-confirmation":         c.ConfirmTokens(ctx),
 		"DELETE /shoal/v1/login":                    c.Logout(ctx),
-		"POST /shoal/v1/git-sources/shop":           errOf(c.UpdateGitSource(ctx, gitspec.Update{Spec: gitspec.Spec{Stack: "shop"}})),
+		"POST /shoal/v1/git-sources/shop":           errOf(c.UpdateGitSource(ctx, gitspec.Update{Stack: "shop"})),
 		"DELETE /shoal/v1/tokens/ci":                c.RemoveToken(ctx, "ci"),
 		"GET /shoal/v1/overview?limit=5&stack=shop": errOf(c.Overview(ctx, overview.Query{Stack: "shop", Limit: 5})),
 	}

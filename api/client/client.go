@@ -29,9 +29,9 @@ import (
 	docker "github.com/docker/docker/client"
 
 	"shoal/api"
-	"shoal/internal/author"
-	"shoal/internal/httperr"
-	"shoal/internal/pki"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/pki"
+	"shoal/internal/text/author"
 )
 
 // DefaultHost is the socket of the daemon on this machine.
@@ -121,9 +121,9 @@ func New(c Config) (*Client, error) {
 	return client, nil
 }
 
-// identity returns the headers that say who sends a request.
+// identity returns the headers that say who sends a request, and which fields the sender knows.
 func (c *Client) identity() map[string]string {
-	header := map[string]string{"Authorization": c.authorization, api.UserHeader: c.user}
+	header := map[string]string{"Authorization": c.authorization, api.UserHeader: c.user, api.LevelHeader: strconv.Itoa(api.FeatureLevel)}
 	maps.DeleteFunc(header, func(_, value string) bool { return value == "" })
 	return header
 }
@@ -236,7 +236,6 @@ func (c *Client) newRequest(ctx context.Context, method, path string, header map
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", c.userAgent)
-	req.Header.Set(api.LevelHeader, strconv.Itoa(api.FeatureLevel))
 	for key, value := range c.identity() {
 		req.Header.Set(key, value)
 	}

@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -80,13 +81,14 @@ func requests(t *testing.T) map[string]error {
 		"GET /swarm":                                            errOf(c.InspectSwarm(ctx)),
 		"POST /swarm/update?version=7":                          c.UpdateSwarm(ctx, v, api.SwarmSpec{}),
 		"GET /nodes":                                            errOf(c.ListNodes(ctx, swarm.NodeListOptions{})),
-		"POST /nodes/n1/update?startFirst=true&version=7":       c.DrainNode(ctx, swarm.Node{ID: "n1", Meta: swarm.Meta{Version: v}}),
+		"POST /nodes/n1/update?startFirst=true&version=7":       c.DrainNode(ctx, swarm.Node{ID: "n1", Version: v}),
 		"GET /shoal/v1/nodes/n1/maintenance":                    errOf(c.InspectMaintenance(ctx, "n1")),
 		"POST /shoal/v1/nodes/n1/maintenance":                   c.StartMaintenance(ctx, "n1"),
+		"GET /shoal/v1/nodes/n1/containers/c1/anonymous-data":   errOf(c.ListAnonymousData(ctx, "n1", "c1")),
 		"GET /shoal/v1/nodes/n1/last-image-copies":              errOf(c.ListLastImageCopies(ctx, "n1")),
 		"GET /nodes/n1":                                         errOf(c.InspectNode(ctx, "n1")),
 		"POST /shoal/v1/nodes/n1/down-after":                    c.SetNodeDownAfter(ctx, "n1", 0),
-		"POST /shoal/v1/nodes/n1/taints?version=7":              c.SetNodeTaints(ctx, swarm.Node{ID: "n1", Meta: swarm.Meta{Version: v}}, nil),
+		"POST /shoal/v1/nodes/n1/taints?version=7":              c.SetNodeTaints(ctx, swarm.Node{ID: "n1", Version: v}, nil),
 
 		"GET /shoal/v1/services/web/revisions":               errOf(c.ServiceRevisions(ctx, "web")),
 		"POST /shoal/v1/services/web/rollback":               errOf(c.RollbackService(ctx, "web", 0)),
@@ -107,6 +109,8 @@ func requests(t *testing.T) map[string]error {
 		"DELETE /shoal/v1/stacks/shop":                       c.RemoveStack(ctx, "shop"),
 		"GET /shoal/v1/stacks/shop/missing-images":           errOf(c.ListMissingStackImages(ctx, "shop")),
 		"GET /shoal/v1/services/web/missing-images":          errOf(c.ListMissingServiceImages(ctx, "web")),
+		"GET /shoal/v1/stacks/shop/inputs":                   errOf(c.StackInputs(ctx, "shop")),
+		"GET /shoal/v1/stacks/shop/variables":                errOf(c.StackVariables(ctx, "shop")),
 		"GET /shoal/v1/stacks/shop/revisions":                errOf(c.StackRevisions(ctx, "shop")),
 		"POST /shoal/v1/stacks/shop/rollback?plan=true&to=2": errOf(c.RollbackStack(ctx, "shop", client.RollbackStackOptions{To: 2, Plan: true})),
 		"POST /shoal/v1/secrets/a/set":                       errOf(c.SetSecret(ctx, "a", nil)),
@@ -169,6 +173,17 @@ func TestRequests(t *testing.T) {
 		if !errdefs.IsConflict(err) || err.Error() != "Error response from daemon: "+want {
 			t.Errorf("%s: got %v", want, err)
 		}
+	}
+}
+
+func TestAllRequestsStateTheLevel(t *testing.T) {
+	c := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if got := r.Header.Get(api.LevelHeader); r.Method == http.MethodDelete && got != strconv.Itoa(api.FeatureLevel) {
+			t.Errorf("%s states the level %q", r.URL.Path, got)
+		}
+	})
+	if err := errors.Join(c.ServiceRemove(t.Context(), "web"), c.RemoveStack(t.Context(), "shop")); err != nil {
+		t.Fatal(err)
 	}
 }
 

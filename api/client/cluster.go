@@ -53,7 +53,7 @@ func (c *Client) JoinToken(ctx context.Context, role swarm.NodeRole, expires tim
 // SignCertificate issues a client certificate for the API over TCP.
 func (c *Client) SignCertificate(ctx context.Context, r api.ClientRequest) (api.ClientResponse, error) {
 	path := prefix + "/certificates"
-	if r.Revocable { // older managers ignore a parameter
+	if r.Revocable {
 		path += "?revocable=true"
 	}
 	return post[api.ClientResponse](ctx, c, path, r)

@@ -24,8 +24,10 @@ func Example() {
 	defer c.Close()
 	ctx := context.Background()
 
-	spec := api.ServiceSpec{Run: &runspec.Spec{ShmSize: 128 << 20}}
-	spec.Name = "web"
+	spec := api.ServiceSpec{
+		Run:  &runspec.Spec{ShmSize: 128 << 20},
+		Name: "web",
+	}
 	spec.TaskTemplate.ContainerSpec = &swarm.ContainerSpec{Image: "nginx"}
 	spec.DependsOn = []api.Dependency{{Service: "db", Condition: api.Healthy}}
 	created, err := c.CreateService(ctx, spec)

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -21,8 +20,9 @@ import (
 	"shoal/api/route"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/httperr"
 	"shoal/internal/id"
+	"shoal/internal/net/httperr"
+	"shoal/internal/text/lazyregexp"
 )
 
 // A request may take any time, so a second one tells a busy manager from one that hangs.
@@ -33,7 +33,7 @@ const (
 
 var (
 	errHung       = errors.New("the manager does not respond")
-	versionPrefix = regexp.MustCompile(`^/v[0-9.]+/`)
+	versionPrefix = lazyregexp.New(`^/v[0-9.]+/`)
 )
 
 // SplitHosts returns the addresses in [Config.Host].

@@ -61,7 +61,7 @@ func (c *Client) GitSourceHeartbeat(ctx context.Context, stack string, polledAt 
 	return get[gitspec.Source](ctx, c, gitSourcePath(stack)+params{"polled": polledAt.UTC().Format(time.RFC3339)}.encode())
 }
 
-// AwaitGitSync is GitSourceHeartbeat, but responds only when a sync is requested, or after gitspec.SyncWait. An older leader does not wait.
+// AwaitGitSync is GitSourceHeartbeat, but responds only when a sync is requested, or after gitspec.SyncWait.
 func (c *Client) AwaitGitSync(ctx context.Context, stack string, polledAt time.Time) (gitspec.Source, error) {
 	return get[gitspec.Source](ctx, c, gitSourcePath(stack)+params{"polled": polledAt.UTC().Format(time.RFC3339), "wait": "true"}.encode())
 }

@@ -7,7 +7,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/stackspec"
-	"shoal/internal/imagearchive"
+	"shoal/internal/docker/imagearchive"
 )
 
 // imageCopies lets a deploy continue if the manager that received its image is lost.
@@ -97,12 +97,11 @@ func (s *imageSender) close() {
 func (s *imageSender) send(ctx context.Context, manager *Client) (stackspec.UploadedImage, error) {
 	has, err := manager.OfferImage(ctx, s.offer)
 	switch {
-	case IsOutage(err):
+	case err != nil:
 		return stackspec.UploadedImage{}, err
-	case err == nil && has.Image != nil:
+	case has.Image != nil:
 		return *has.Image, nil
 	}
-	// An older manager refuses the offer, and gets all layers. The upload reports any other refusal.
 	if s.spool() != nil { // as when the disk is full
 		return s.sendUnbuffered(ctx, manager)
 	}

@@ -13,16 +13,12 @@ import (
 )
 
 // ReadLogs calls onLine for the selected lines, in the order of time until it begins to follow, and onGap for
-// what is missing. It ends early with the error of onLine. With an older daemon it reads the logs of current tasks,
-// in the order of time for each task.
+// what is missing. It ends early with the error of onLine.
 func (c *Client) ReadLogs(ctx context.Context, q tasklog.Query, onLine func(tasklog.Line) error, onGap func(tasklog.Gap)) error {
 	if err := q.Check(); err != nil {
 		return err
 	}
 	resp, err := c.do(ctx, http.MethodGet, tasklog.Path+"?"+q.Values().Encode(), nil, nil)
-	if mayLackRoute(err) {
-		return c.readDockerLogs(ctx, q, onLine, onGap)
-	}
 	if err != nil {
 		return err
 	}
@@ -40,19 +36,11 @@ func (c *Client) ReadLogs(ctx context.Context, q tasklog.Query, onLine func(task
 	case err != nil:
 		return fmt.Errorf("the connection was lost before the end of the log: %w", err)
 	case !end.Found && q.Stack != "":
-		return errEmptyStack(q.Stack)
+		return errdefs.ErrNotFound.WithMessage("nothing found in stack: " + q.Stack)
 	case !end.Found:
 		return errdefs.ErrNotFound.WithMessage("no such service or task, and no saved log of one: " + cmp.Or(q.Service, q.Task))
 	}
 	return nil
-}
-
-// mayLackRoute reports whether an older daemon could have caused an error. It takes an unknown path for one of the
-// engine, which a limited token may not call.
-func mayLackRoute(err error) bool { return errdefs.IsNotFound(err) || errdefs.IsPermissionDenied(err) }
-
-func errEmptyStack(name string) error {
-	return errdefs.ErrNotFound.WithMessage("nothing found in stack: " + name)
 }
 
 // DeleteLogs deletes the saved logs of a stack that is gone or being removed. createdAt is its CreatedAt, which an
@@ -63,7 +51,7 @@ func (c *Client) DeleteLogs(ctx context.Context, stack string, createdAt time.Ti
 		query["created-at"] = createdAt.UTC().Format(time.RFC3339Nano)
 	}
 	err := c.call(ctx, http.MethodDelete, tasklog.Path+query.encode(), nil, nil, &deleted)
-	if err != nil && !mayLackRoute(err) { // an older daemon has none
+	if err != nil {
 		deleted.Warnings = []string{fmt.Sprintf("the saved logs of stack %s were not deleted: %v", stack, err)}
 	}
 	return deleted

@@ -8,12 +8,12 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/internal/docker/pin"
 )
 
 // InspectService returns a service with its extended spec, and the raw response.
@@ -116,9 +116,7 @@ func (c *Client) CheckServiceUpdate(ctx context.Context, ref string, version swa
 func (c *Client) sendSpec(ctx context.Context, path string, spec api.ServiceSpec, out any) error {
 	if given := spec.TaskTemplate.ContainerSpec; given != nil {
 		container := *given
-		if named, err := reference.ParseNormalizedNamed(container.Image); err == nil {
-			container.Image = reference.FamiliarString(reference.TagNameOnly(named))
-		}
+		container.Image = pin.WithTag(container.Image)
 		spec.TaskTemplate.ContainerSpec = &container
 	}
 	header := map[string]string{registry.AuthHeader: spec.RegistryAuth}

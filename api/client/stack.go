@@ -68,11 +68,24 @@ type RollbackStackOptions struct {
 	To        uint64 // revision to restore; 0 means the previous one
 	Plan      bool   // only return what would change
 	RerunJobs bool   // run the jobs that had completed
+	WithData  bool   // restore the snapshots of its data too
 	Message   string // for the history
 }
 
 // RollbackStack restores an earlier revision of a stack.
 func (c *Client) RollbackStack(ctx context.Context, name string, o RollbackStackOptions) (stackspec.Plan, error) {
-	query := params{"to": optional(o.To), "plan": optional(o.Plan), "rerun-jobs": optional(o.RerunJobs), "message": o.Message}
+	query := params{
+		"to": optional(o.To), "plan": optional(o.Plan), "rerun-jobs": optional(o.RerunJobs), "with-data": optional(o.WithData), "message": o.Message,
+	}
 	return post[stackspec.Plan](ctx, c, objectPath("stacks", name)+"/rollback"+query.encode(), struct{}{})
+}
+
+// StackInputs returns what a stack was last deployed from, with the values of its variables. The stack need not exist.
+func (c *Client) StackInputs(ctx context.Context, name string) (stackspec.StoredInputs, error) {
+	return get[stackspec.StoredInputs](ctx, c, objectPath("stacks", name)+"/inputs")
+}
+
+// StackVariables returns the variables of a stack without their values.
+func (c *Client) StackVariables(ctx context.Context, name string) ([]stackspec.Variable, error) {
+	return get[[]stackspec.Variable](ctx, c, objectPath("stacks", name)+"/variables")
 }

@@ -100,3 +100,8 @@ func (c *Client) InspectVolumeOperation(ctx context.Context, id string) (volumes
 func (c *Client) CancelVolumeOperation(ctx context.Context, id string) error {
 	return c.call(ctx, http.MethodDelete, objectPath("volume-operations", id), nil, nil, nil)
 }
+
+// ListAnonymousData returns what the removal of a container on a node would delete. The container need not be a task.
+func (c *Client) ListAnonymousData(ctx context.Context, node, containerID string) ([]volumespec.AnonymousData, error) {
+	return get[[]volumespec.AnonymousData](ctx, c, objectPath("nodes", node)+"/containers/"+url.PathEscape(containerID)+"/anonymous-data")
+}

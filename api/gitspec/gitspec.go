@@ -25,7 +25,7 @@ const (
 	MaxCheckoutBytes = 256 << 20
 	// MaxPlanBytes is where the plan of a dry run is cut.
 	MaxPlanBytes = 64 << 10
-	// DeployTimeout is how long the services of a commit have to converge.
+	// DeployTimeout limits each step of a chart, and the wait for the plan of a dry run.
 	DeployTimeout = 10 * time.Minute
 
 	maxTextBytes = 1024
@@ -60,7 +60,7 @@ type Spec struct {
 	// Grants are those of the deployer token with which commits are deployed.
 	Grants []access.Grant `json:",omitempty"`
 	// Tag is followed instead of a branch.
-	Tag string `json:",omitempty" level:"5"`
+	Tag string `json:",omitempty"`
 }
 
 // Create adds a source.
@@ -113,11 +113,11 @@ type Deploy struct {
 	// Warnings are those that a user's deploy would have printed.
 	Warnings []string `json:",omitempty"`
 	// MissingImages were new, and in no registry. A commit that has failed is deployed again when one of them arrives.
-	MissingImages []string `json:",omitempty" level:"5"`
+	MissingImages []string `json:",omitempty"`
 	// Orphans are the stack's services that the files do not define.
-	Orphans []string `json:",omitempty" level:"5"`
+	Orphans []string `json:",omitempty"`
 	// BaseUpdate means that an automatic update of a base image has started it.
-	BaseUpdate bool `json:",omitempty" level:"5"`
+	BaseUpdate bool `json:",omitempty"`
 }
 
 // Failure is why nothing was deployed.
@@ -127,7 +127,7 @@ type Failure struct {
 	Error  string
 	Since  time.Time `json:",omitzero"` // set by the cluster
 	// Digest is that of the commit's files if a build has failed. They are built again only on request.
-	Digest string `json:",omitempty" level:"5"`
+	Digest string `json:",omitempty"`
 }
 
 // Status is the progress of a source.
@@ -143,11 +143,11 @@ type Status struct {
 	// SyncsRequested counts the requests to deploy now. SyncsDone is the last that was handled.
 	SyncsRequested, SyncsDone uint64 `json:",omitempty"`
 	// Generation is the request that the last update of the spec has made. That one deploys only files that have changed.
-	Generation uint64 `json:",omitempty" level:"5"`
+	Generation uint64 `json:",omitempty"`
 	// PullRequested is the last request that has asked for the newest base images.
-	PullRequested uint64 `json:",omitempty" level:"5"`
+	PullRequested uint64 `json:",omitempty"`
 	// PullOnly limits that request to the builds from one tag, for an automatic update. Other images then stay as they are.
-	PullOnly string `json:",omitempty" level:"5"`
+	PullOnly string `json:",omitempty"`
 }
 
 // IsForced reports whether the newest commit is due even if its files were deployed before.
@@ -171,8 +171,8 @@ type Source struct {
 	HasAgeKey bool      `json:",omitempty"`
 	// New means that the cluster has accepted no commit yet.
 	New bool `json:",omitempty"`
-	// Strict is set for a source that was added at feature level 5 or later. Others read override files, and
-	// accept unset variables and encrypted secrets with a warning.
+	// Strict is unset for a source that version 1.1.0 has added. It has read override files, so it must
+	// name its Files if the repository has one.
 	Strict bool `json:",omitempty"`
 	// Plan is the result of a DryRun. Only admins get it.
 	DryRun bool   `json:",omitempty"`

@@ -13,13 +13,6 @@ const (
 	// EnvGeneration is the Status.Generation whose secrets the task has. It is absent for 0.
 	EnvGeneration = "SHOAL_GIT_GENERATION"
 
-	// EnvPullOnly passes Status.PullOnly from a poll to its deploy.
-	EnvPullOnly = "SHOAL_GIT_PULL_ONLY"
-	// Further variables. Only the program of version 1.1.0 reads them, because it has no Socket.
-	EnvManagers = "SHOAL_GIT_MANAGERS" // their addresses, separated by commas
-	EnvRootCA   = "SHOAL_GIT_ROOT_CA"  // in PEM
-	EnvNodeIP   = "SHOAL_GIT_NODE_IP"
-
 	// The secrets. Only the first is always there.
 	TokenFile      = "/run/secrets/token"
 	AgeKeyFile     = "/run/secrets/age-key"

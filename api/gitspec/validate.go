@@ -8,12 +8,11 @@ import (
 	"net/url"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"shoal/api/access"
-	"shoal/internal/lazyregexp"
+	"shoal/internal/text/lazyregexp"
 )
 
 // Validate reports the first invalid field.
@@ -27,7 +26,7 @@ func (c Create) Validate() error {
 	return c.Spec.Validate()
 }
 
-var invalidInBranch = regexp.MustCompile(`[[:cntrl:] ~^:?*\[\\]|\.\.|^[-/]|/$`)
+var invalidInBranch = lazyregexp.New(`[[:cntrl:] ~^:?*\[\\]|\.\.|^[-/]|/$`)
 
 // Validate reports the first invalid field. Its errors do not quote a URL that may have a password.
 func (s Spec) Validate() error {
@@ -50,7 +49,7 @@ func (s Spec) Validate() error {
 	return cmp.Or(s.validateURL(), s.validateTrust(), s.validatePaths(), s.Rights().Validate())
 }
 
-var scpLikeURL = regexp.MustCompile(`^\w[\w.-]*@\w[\w.-]*:[^\s@]+$`)
+var scpLikeURL = lazyregexp.New(`^\w[\w.-]*@\w[\w.-]*:[^\s@]+$`)
 
 // tokenLike matches the tokens that some servers accept in place of a user name. Viewers can read the URL.
 var tokenLike = lazyregexp.New(`^(gh[pousr]_|github_pat_|glpat-)|[a-zA-Z0-9]{32}`)

@@ -11,7 +11,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
-	"shoal/internal/lazyregexp"
+	"shoal/internal/text/lazyregexp"
+	"shoal/internal/text/textfile"
 )
 
 // BuildPath runs a build on a node of the cluster. The body is a BuildRequest on one line, followed
@@ -107,7 +108,7 @@ func (r BuildRequest) NeedsEngine() string {
 // hasOwnFrontend reports whether a program of the author's would plan the build, which could
 // then read the cached steps of other stacks.
 func hasOwnFrontend(r BuildRequest) bool {
-	text := strings.TrimPrefix(r.Dockerfile, "\uFEFF")
+	text := string(textfile.Decode([]byte(r.Dockerfile)))
 	if _, isSet := r.Args["BUILDKIT_SYNTAX"]; isSet {
 		return true
 	}

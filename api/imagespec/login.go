@@ -10,7 +10,7 @@ import (
 	"github.com/distribution/reference"
 
 	"shoal/api/access"
-	"shoal/internal/lazyregexp"
+	"shoal/internal/text/lazyregexp"
 )
 
 // LoginsPath is the collection of registry logins.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"shoal/internal/lazyregexp"
+	"shoal/internal/text/lazyregexp"
 )
 
 // AuthService is a service whose 2xx response admits a request.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"shoal/internal/keyvalue"
+	"shoal/internal/text/keyvalue"
 )
 
 // CORS lets the pages of other origins call a route. "*" in a list stands for everything.

@@ -11,7 +11,7 @@ import (
 	"github.com/docker/go-units"
 
 	"shoal/api/netpolicy"
-	"shoal/internal/keyvalue"
+	"shoal/internal/text/keyvalue"
 )
 
 // Option is a key of a route in flags, labels and compose files.

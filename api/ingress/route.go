@@ -7,10 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"time"
-
-	"shoal/internal/jsonfield"
 )
 
 // Route sends the requests that match it to a service, or redirects them.
@@ -23,12 +20,12 @@ type Route struct {
 	Method  string   `json:",omitempty"`
 	Headers []Header `json:",omitempty"` // all must have these values
 	// StringPrefix makes Path match within a segment too, and keeps its trailing slash.
-	StringPrefix bool `json:",omitempty" level:"4"`
-	IgnoreCase   bool `json:",omitempty" level:"4"` // of Path
+	StringPrefix bool `json:",omitempty"`
+	IgnoreCase   bool `json:",omitempty"` // of Path
 	// Priority decides among the matching routes that have one, if the most specific route has one. The highest wins.
-	Priority int `json:",omitempty" level:"4"`
+	Priority int `json:",omitempty"`
 	// Order decides among equally specific routes. The lowest wins.
-	Order int `json:",omitempty" level:"4"`
+	Order int `json:",omitempty"`
 
 	Port     uint16   `json:",omitempty"` // of the container; 0 with Redirect or Respond
 	Protocol Protocol `json:",omitempty"`
@@ -40,18 +37,18 @@ type Route struct {
 	Redirect     string `json:",omitempty"`
 	RedirectCode int    `json:",omitempty"` // 0: 308
 	// Respond is a status that the proxy sends instead of forwarding the request.
-	Respond int `json:",omitempty" level:"4"`
+	Respond int `json:",omitempty"`
 	// RedirectPatterns apply to the whole URL, and the first that changes it wins.
-	RedirectPatterns []Pattern `json:",omitempty" level:"4"`
+	RedirectPatterns []Pattern `json:",omitempty"`
 	// RewritePatterns apply to the escaped path, one after the other, after Rewrite.
-	RewritePatterns []Pattern `json:",omitempty" level:"4"`
-	MergeSlashes    bool      `json:",omitempty" level:"4"`
+	RewritePatterns []Pattern `json:",omitempty"`
+	MergeSlashes    bool      `json:",omitempty"`
 
 	TLS TLSMode `json:",omitempty"`
 	// DNSChallenge orders the certificate of TLSAuto with DNS-01, as for a wildcard.
-	DNSChallenge bool `json:",omitempty" level:"4"`
+	DNSChallenge bool `json:",omitempty"`
 	// ClientCA is a secret with the authorities whose client certificates are accepted.
-	ClientCA string `json:",omitempty" level:"4"`
+	ClientCA string `json:",omitempty"`
 	// TLSSecret has the certificate chain in PEM, and the key unless KeySecret has it.
 	TLSSecret string `json:",omitempty"`
 	KeySecret string `json:",omitempty"`
@@ -64,41 +61,41 @@ type Route struct {
 	// BasicAuth is a secret that ParseUsers accepts.
 	BasicAuth string `json:",omitempty"`
 	// Users are lines of such a secret, as Traefik's labels have them.
-	Users []string `json:",omitempty" level:"4"`
+	Users []string `json:",omitempty"`
 	// ForwardAuth decides on each request. AuthHeaders are copied from its response to the request.
-	ForwardAuth AuthService `json:",omitzero" level:"4"`
-	AuthHeaders []string    `json:",omitempty" level:"4"`
+	ForwardAuth AuthService `json:",omitzero"`
+	AuthHeaders []string    `json:",omitempty"`
 	// AuthSignIn is the URL or path to which a 401 of ForwardAuth redirects.
-	AuthSignIn string `json:",omitempty" level:"4"`
+	AuthSignIn string `json:",omitempty"`
 	// RateLimit applies to each client on each node. Burst 0 allows all requests of a period at once.
-	RateLimit Rate `json:",omitzero" level:"4"`
-	Burst     int  `json:",omitempty" level:"4"`
+	RateLimit Rate `json:",omitzero"`
+	Burst     int  `json:",omitempty"`
 	// RateGroup joins the counts of the stack's routes that have the same name and limit.
-	RateGroup string `json:",omitempty" level:"4"`
-	CORS      CORS   `json:",omitzero" level:"4"`
+	RateGroup string `json:",omitempty"`
+	CORS      CORS   `json:",omitzero"`
 
 	// SetHeaders and ResponseHeaders replace headers. An empty value removes one.
 	SetHeaders      []Header `json:",omitempty"`
 	ResponseHeaders []Header `json:",omitempty"`
 	// AddHeaders and AddResponseHeaders keep the values that a header has.
-	AddHeaders         []Header `json:",omitempty" level:"4"`
-	AddResponseHeaders []Header `json:",omitempty" level:"4"`
+	AddHeaders         []Header `json:",omitempty"`
+	AddResponseHeaders []Header `json:",omitempty"`
 	Sticky             bool     `json:",omitempty"`
 	// CanaryHeader and CanaryCookie select the new tasks of a canary or blue-green update.
-	CanaryHeader Header `json:",omitzero" level:"4"`
-	CanaryCookie Header `json:",omitzero" level:"4"`
-	Compress     bool   `json:",omitempty" level:"4"`
+	CanaryHeader Header `json:",omitzero"`
+	CanaryCookie Header `json:",omitzero"`
+	Compress     bool   `json:",omitempty"`
 	// Buffer reads the whole request before a task gets it.
-	Buffer     bool        `json:",omitempty" level:"4"`
-	ErrorPages []ErrorPage `json:",omitempty" level:"4"`
+	Buffer     bool        `json:",omitempty"`
+	ErrorPages []ErrorPage `json:",omitempty"`
 	// Timeout limits the wait for the response header; 0: no limit.
 	Timeout time.Duration `json:",omitempty"`
 	MaxBody int64         `json:",omitempty"` // bytes; 0: no limit
 	// PortCheck applies to tasks without a readiness probe.
-	PortCheck PortCheck `json:",omitempty" level:"4"`
+	PortCheck PortCheck `json:",omitempty"`
 
 	// Use names SharedOptions. A route that is in effect already includes them.
-	Use []string `json:",omitempty" level:"4"`
+	Use []string `json:",omitempty"`
 
 	// Preview prefers the new tasks of a blue-green update before its switch. Managers derive such routes from the strategy.
 	Preview bool `json:",omitempty"`
@@ -177,27 +174,6 @@ func (r Route) Refusal(status int) Route {
 func (r Route) IsRefusal() bool {
 	return r.Optional && (r.Respond == http.StatusForbidden || r.Respond == http.StatusInternalServerError)
 }
-
-// Extended reports whether the route has an option that the proxies of version 1.0.0 would ignore.
-func (r Route) Extended() bool {
-	r.PortCheck = 0 // the task's node applies it
-	return slices.ContainsFunc(extendedFields(), func(f jsonfield.Field) bool { return f.IsSet(&r) })
-}
-
-// Approximate returns a route that is not Extended, with a similar match. It fails if more would be lost, or if r Restricts.
-func (r Route) Approximate() (Route, bool) {
-	r.StringPrefix = false
-	r.IgnoreCase = false
-	r.Priority = 0
-	r.Order = 0
-	r.canonicalizePath()
-	return r, !r.Extended() && !r.Restricts()
-}
-
-//nolint:gochecknoglobals // immutable
-var extendedFields = sync.OnceValue(func() []jsonfield.Field {
-	return slices.DeleteFunc(jsonfield.List(reflect.TypeFor[Route]()), func(f jsonfield.Field) bool { return f.Tag.Get("level") == "" })
-})
 
 // Secrets returns the names of the secrets that the route uses.
 func (r Route) Secrets() []string {

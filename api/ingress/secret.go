@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 
+	"shoal/internal/text/textfile"
+
 	"golang.org/x/crypto/bcrypt"
 )
 
@@ -25,7 +27,7 @@ func CertificateKey(host string) string { return "certificate/" + host }
 // ParseUsers reads an htpasswd file, and returns the bcrypt hashes by user. Errors do not quote the file.
 func ParseUsers(file []byte) (map[string][]byte, error) {
 	users := map[string][]byte{}
-	for i, line := range strings.Split(strings.TrimPrefix(string(file), "\ufeff"), "\n") {
+	for i, line := range strings.Split(string(textfile.ToUTF8(file)), "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
 			continue

@@ -12,7 +12,7 @@ type Settings struct {
 	HTTPPort  uint16   `json:",omitempty"`
 	HTTPSPort uint16   `json:",omitempty"`
 	// PublicHTTPSPort is the port in redirects and URLs, if a router forwards it to HTTPSPort.
-	PublicHTTPSPort uint16 `json:",omitempty" level:"4"`
+	PublicHTTPSPort uint16 `json:",omitempty"`
 	// TrustedProxies may state a client's address in X-Forwarded-For, or with ProxyProtocol in a PROXY header.
 	TrustedProxies []netip.Prefix `json:",omitempty"`
 	ProxyProtocol  bool           `json:",omitempty"`
@@ -20,30 +20,27 @@ type Settings struct {
 	// FloatingAddr is held by one healthy ingress node.
 	FloatingAddr  netip.Addr `json:",omitzero"`
 	TraefikLabels bool       `json:",omitempty"`
-	// TraefikMode is chosen by the managers when TraefikLabels is turned on without it.
-	TraefikMode TraefikMode `json:",omitempty" level:"4"`
+	// TraefikMode is TraefikFull while TraefikLabels is set. Managers of 1.2.0 read fewer labels without it.
+	TraefikMode TraefikMode `json:",omitempty"`
 	// Shared are the options that the routes of all stacks can use, sorted by name.
-	Shared []SharedOptions `json:",omitempty" level:"4"`
+	Shared []SharedOptions `json:",omitempty"`
 
 	// ACMEEmail accepts the authority's terms. Without it, no certificate is ordered.
 	ACMEEmail     string `json:",omitempty"`
 	ACMEDirectory string `json:",omitempty"`
 	// ACMERoots verify a private authority's API, in PEM.
 	ACMERoots string      `json:",omitempty"`
-	DNS       DNSSettings `json:",omitzero" level:"4"`
+	DNS       DNSSettings `json:",omitzero"`
 
 	// TraefikOptIn reads only the labels of services that have traefik.enable=true, like Traefik's exposedByDefault=false.
-	TraefikOptIn bool `json:",omitempty" level:"5"`
+	TraefikOptIn bool `json:",omitempty"`
 }
 
 // TraefikMode is how much of Traefik's labels is translated.
 type TraefikMode string
 
-// The modes. A cluster that has read the labels with version 1.0.0 has "", which is TraefikBasic.
-const (
-	TraefikBasic TraefikMode = "basic" // see FromTraefik
-	TraefikFull  TraefikMode = "full"
-)
+// TraefikFull is the only mode.
+const TraefikFull TraefikMode = "full"
 
 // DNSSettings say where the records of DNS-01 challenges are created.
 type DNSSettings struct {

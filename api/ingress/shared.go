@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/internal/keyvalue"
+	"shoal/internal/text/keyvalue"
 )
 
 // MaxShared limits the SharedOptions of the cluster, and those of a stack.

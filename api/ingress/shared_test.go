@@ -44,11 +44,3 @@ func TestSharedOptionsHaveNoMatchOrTarget(t *testing.T) {
 		t.Error("a path is accepted")
 	}
 }
-
-func TestExtended(t *testing.T) {
-	for text, want := range map[string]bool{"port_check=off,basic_auth=a": false, "cors_origin=*": true, "forward_auth=a": true, "tls=dns": true} {
-		if r, err := Parse("a.test:80," + text); err != nil || r.Extended() != want {
-			t.Errorf("%s: %v, want %v; %v", text, r.Extended(), want, err)
-		}
-	}
-}

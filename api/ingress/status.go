@@ -52,7 +52,7 @@ type NodeStatus struct {
 type StoredSettings struct {
 	Version  uint64 // an update needs the current one
 	Settings Settings
-	// Level is the feature level of the fields that the sender knows. An update keeps the settings of higher levels.
+	// Level is for a leader of 1.2.0, which clears no newer setting in an update without it. Send it back unchanged.
 	Level int `json:",omitempty"`
 	// RootCert is the root of the internal authority in PEM, once it has issued a certificate. It cannot be set.
 	RootCert string `json:",omitempty"`

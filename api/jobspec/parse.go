@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/internal/keyvalue"
+	"shoal/internal/text/keyvalue"
 )
 
 // CronKey is the option that adds a cron expression.

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestParse(t *testing.T) {
@@ -18,6 +19,7 @@ func TestParse(t *testing.T) {
 		"0 0 29 2 *":                         "0 0 29 2 *",
 		"cron=@every 10s;start-within = 90s": "@every 10s; start_within=1m30s",
 		"@hourly; suspend=true":              "@hourly; paused=true",
+		"@manual; retries=1":                 "@manual; retries=1",
 		"retries=0; ttl=7d":                  "retries=0; ttl=168h",
 	} {
 		if p, err := Parse(text); err != nil || p.String() != want {
@@ -42,6 +44,7 @@ func TestParseNamesTheInvalidField(t *testing.T) {
 		"*/5 * * * * *":                 "cron: runs must be at least 10s apart",
 		"0 * * * * *; 55 * * * * *":     "cron: runs must be at least 10s apart",
 		"@every 1h; @daily":             "cron: @every cannot be combined",
+		"@manual; @daily":               "cron: @manual cannot be combined",
 		"0 2 * * * tz=UTC":              "put a semicolon",
 		"@daily; tz=Mars/Base":          "tz: unknown time zone",
 		"@daily; tz=Local":              "tz: unknown time zone",
@@ -62,6 +65,20 @@ func TestParseNamesTheInvalidField(t *testing.T) {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Parse(%q): %v; want %q", text, err, want)
 		}
+	}
+}
+
+func TestOnlyAJobCanBeManual(t *testing.T) {
+	p := &Policy{Cron: []string{Manual}}
+	timetable, err := p.Timetable()
+	if err != nil || !p.Scheduled() {
+		t.Fatalf("a manual job would run when it is deployed: %v", err)
+	}
+	if next := timetable.Next(time.Now()); !next.IsZero() {
+		t.Errorf("a manual job runs at %v", next)
+	}
+	if _, err := NewTimetable("", Manual); err == nil {
+		t.Error("a backup schedule without times is accepted")
 	}
 }
 

@@ -14,6 +14,9 @@ import (
 // Label is the service label that holds a policy in the format of [Parse].
 const Label = "shoal.schedule"
 
+// Manual is the cron expression without times. Its job runs only on request, and not when it is created or updated.
+const Manual = "@manual"
+
 // Policy says when a job runs, and how its runs are retried and kept. Zero fields
 // take their defaults. The zero Policy removes the stored one.
 type Policy struct {
@@ -45,10 +48,10 @@ type Policy struct {
 	// TTL is how long a finished run is kept, with its containers and logs.
 	TTL time.Duration `json:",omitempty"`
 	// SharedRetries counts the failures of all tasks of a run against Retries.
-	SharedRetries bool `json:",omitempty" level:"3"`
+	SharedRetries bool `json:",omitempty"`
 
 	// After replaces Cron: the job runs when each of these jobs of its stack has succeeded since it was last due.
-	After []string `json:",omitempty" level:"4"`
+	After []string `json:",omitempty"`
 }
 
 // Overlap decides what happens when a run is due while another one is active.
@@ -116,6 +119,9 @@ func (p *Policy) IsZero() bool {
 
 // Scheduled reports whether p, which may be nil, has a schedule: times, or jobs that it follows.
 func (p *Policy) Scheduled() bool { return p != nil && len(p.Cron)+len(p.After) > 0 }
+
+// IsManual reports whether p, which may be nil, has the expression [Manual].
+func (p *Policy) IsManual() bool { return p != nil && slices.Contains(p.Cron, Manual) }
 
 // Predecessors returns After. p may be nil.
 func (p *Policy) Predecessors() []string {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/robfig/cron/v3"
 
-	"shoal/internal/timeutil"
+	"shoal/internal/text/timeutil"
 )
 
 // Timetable computes the scheduled times of a policy. They are whole seconds, and
@@ -21,20 +21,31 @@ type Timetable struct {
 
 // Timetable parses the schedule. Without one, the timetable has no times.
 func (p *Policy) Timetable() (*Timetable, error) {
-	location, err := timeutil.LoadZone(p.TimeZone)
+	switch {
+	case !p.IsManual():
+		return NewTimetable(p.TimeZone, p.Cron...)
+	case len(p.Cron) > 1:
+		return nil, invalid(CronKey, "%s cannot be combined with other expressions", Manual)
+	}
+	return NewTimetable(p.TimeZone)
+}
+
+// NewTimetable parses cron expressions that have times, so it refuses [Manual].
+func NewTimetable(zone string, expressions ...string) (*Timetable, error) {
+	location, err := timeutil.LoadZone(zone)
 	if err != nil {
 		return nil, &FieldError{"tz", err}
 	}
-	if len(p.Cron) > MaxCron {
-		return nil, invalid(CronKey, "%d expressions exceed the limit of %d", len(p.Cron), MaxCron)
+	if len(expressions) > MaxCron {
+		return nil, invalid(CronKey, "%d expressions exceed the limit of %d", len(expressions), MaxCron)
 	}
 	t := &Timetable{location: location}
-	for _, expression := range p.Cron {
+	for _, expression := range expressions {
 		if err := t.add(expression); err != nil {
 			return nil, invalid(CronKey, "invalid expression %.60q: %v", expression, err)
 		}
 	}
-	if t.every > 0 && len(p.Cron) > 1 {
+	if t.every > 0 && len(expressions) > 1 {
 		return nil, invalid(CronKey, "@every cannot be combined with other expressions")
 	}
 	if t.tooFrequent() {

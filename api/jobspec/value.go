@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/timeutil"
+	"shoal/internal/text/timeutil"
 )
 
 // value is a field of a Policy. set checks the syntax; check also covers values

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/lazyregexp"
+	"shoal/internal/text/lazyregexp"
 )
 
 // Path is the route of the destinations.
@@ -28,7 +28,7 @@ const (
 	Webhook Type = "webhook"
 	Slack   Type = "slack"
 	Email   Type = "email"
-	Teams   Type = "teams" // from feature level 4
+	Teams   Type = "teams"
 )
 
 // The URL schemes of mail servers.

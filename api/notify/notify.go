@@ -27,11 +27,11 @@ const (
 	IngressFailing     Kind = "ingress.failing"
 	RouteFailing       Kind = "route.failing"
 	ServiceDegraded    Kind = "service.degraded"
+	ServiceExited      Kind = "service.exited"
 	LeaseExpired       Kind = "lease.expired"
 	JobBlocked         Kind = "job.blocked"
 	AutoscalerFailing  Kind = "autoscaler.failing"
 	VolumeUnavailable  Kind = "volume.unavailable"
-	VolumeBypassed     Kind = "volume.bypassed"
 	VolumePaused       Kind = "volume.paused"
 	SnapshotFailed     Kind = "snapshot.failed"
 	PathBroken         Kind = "network.broken"
@@ -39,11 +39,13 @@ const (
 	ClearText          Kind = "network.unencrypted"
 
 	DeployRegressed   Kind = "deploy.regressed"
+	RollbackFailed    Kind = "rollback.failed"
 	WaitOverdue       Kind = "wait.overdue"
 	OutOfMemory       Kind = "service.out_of_memory"
 	RouteDegraded     Kind = "route.degraded"
 	RouteUnprotected  Kind = "route.unprotected"
 	TwoWriters        Kind = "volume.two_writers"
+	VolumeSplit       Kind = "volume.split"
 	AccessUnconfirmed Kind = "access.unconfirmed"
 	QuotaExceeded     Kind = "quota.exceeded"
 	RegistryFailing   Kind = "registry.failing"
@@ -82,9 +84,8 @@ type Problem struct {
 	Fix       string    `json:"fix,omitempty"`
 	StartedAt time.Time `json:"startedAt"`
 	EndedAt   time.Time `json:"endedAt,omitzero"`
-	// Severity and Stack are set from feature level 4.
-	Severity Severity `json:"severity,omitempty" level:"4"`
-	Stack    string   `json:"stack,omitempty" level:"4"`
+	Severity  Severity  `json:"severity,omitempty"`
+	Stack     string    `json:"stack,omitempty"`
 }
 
 // The types of messages.

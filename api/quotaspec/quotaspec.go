@@ -13,7 +13,7 @@ import (
 	"github.com/docker/go-units"
 
 	"shoal/api/access"
-	"shoal/internal/lazyregexp"
+	"shoal/internal/text/lazyregexp"
 )
 
 // Path is the route of quotas.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/keyvalue"
+	"shoal/internal/text/keyvalue"
 )
 
 // The service labels, which take the text of the flags.

@@ -19,7 +19,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"shoal/api"
-	"shoal/internal/httperr"
+	"shoal/internal/net/httperr"
 )
 
 const openAPIFile = "../../docs/reference/openapi.yaml"

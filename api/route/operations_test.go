@@ -11,6 +11,7 @@ import (
 	"shoal/api/imagespec"
 	"shoal/api/ingress"
 	"shoal/api/stackspec"
+	"shoal/api/volumespec"
 )
 
 // operation documents a /shoal/v1 route. A body is a value of its JSON type, or a mediaType.
@@ -113,7 +114,7 @@ func operations() map[string]operation {
 
 		"GET /services/{id}/revisions":  {id: "ServiceRevisions", summary: "List the revisions of a service", out: api.Revisions{}},
 		"POST /services/{id}/rollback":  {id: "ServiceRollback", summary: "Roll a service back", out: api.UpdateResponse{}, params: params{to}},
-		"POST /services/{id}/run":       {id: "OneOffCreate", summary: "Prepare a one-off task of a service", in: api.OneOffRequest{}, out: api.OneOff{}},
+		"POST /services/{id}/run":       {id: "OneOffCreate", summary: "Prepare a one-off task of a service", in: stackspec.OneOffRequest{}, out: api.OneOff{}},
 		"POST /services/{id}/heartbeat": {id: "OneOffRenew", summary: "Start a one-off task or keep it alive", in: api.OneOffHeartbeat{}, out: api.OneOff{}},
 		"POST /services/{id}/pause":     {id: "ServicePause", summary: "Pause an update", out: api.UpdateResponse{}},
 		"POST /services/{id}/resume":    {id: "ServiceResume", summary: "Resume a paused update", out: api.UpdateResponse{}},
@@ -133,6 +134,9 @@ func operations() map[string]operation {
 		"GET /nodes/{id}/last-image-copies": {
 			id: "NodeListLastImageCopies", summary: "List the built images that no other node has", out: []api.BuiltImage{},
 		},
+		"GET /nodes/{id}/containers/{container}/anonymous-data": {
+			id: "NodeListAnonymousData", summary: "List the anonymous volumes in which a container has data", out: []volumespec.AnonymousData{},
+		},
 		"POST /nodes/{id}/addresses": {
 			id: "NodeSetAddresses", summary: "Change the addresses of a node", in: api.NodeAddresses{}, out: api.NodeAddressesResponse{},
 		},
@@ -150,6 +154,8 @@ func operations() map[string]operation {
 		"DELETE /stacks/{name}": {id: "StackRemove", summary: "Start removing a stack", status: http.StatusAccepted, params: params{
 			query("volumes", openapi3.NewBoolSchema(), "Also move the stack's volumes to the trash."),
 		}},
+		"GET /stacks/{name}/variables": {id: "StackVariables", summary: "List the variables of a stack, without their values", out: []stackspec.Variable{}},
+		"GET /stacks/{name}/inputs":    {id: "StackInputs", summary: "Read the files and variables that a stack was deployed from", out: stackspec.StoredInputs{}},
 		"GET /stacks/{name}/volumes":   {id: "StackVolumes", summary: "List the volumes that a stack defines", out: []stackspec.Volume{}},
 		"GET /stacks/{name}/revisions": {id: "StackRevisions", summary: "List the revisions of a stack, newest first", out: []stackspec.Revision{}},
 		"POST /stacks/{name}/abort":    {id: "StackAbort", summary: "Abort the updates of a stack", out: stackspec.Stack{}},
@@ -161,6 +167,7 @@ func operations() map[string]operation {
 		"POST /stacks/{name}/rollback": {id: "StackRollback", summary: "Roll a stack back", out: stackspec.Plan{}, params: params{
 			to, query("plan", openapi3.NewBoolSchema(), "Preview without changing anything."),
 			query("rerun-jobs", openapi3.NewBoolSchema(), "Run the jobs that had completed for that revision."),
+			query("with-data", openapi3.NewBoolSchema(), "Stop the services, and restore the snapshots that have the data of that revision."),
 			query("message", openapi3.NewStringSchema(), "Recorded in the history."),
 		}},
 

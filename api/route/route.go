@@ -104,6 +104,7 @@ const (
 	Profiles      Resource = "profiles"
 	Quotas        Resource = "quotas"
 	Releases      Resource = "releases"
+	StackInputs   Resource = "stackinputs"   // files and the values of variables
 	ReleaseValues Resource = "releasevalues" // values and rendered secrets
 	Secrets       Resource = "secrets"
 	Services      Resource = "services"

@@ -76,6 +76,7 @@ func clusterRoutes() []Route {
 		{"GET /shoal/v1/nodes/{id}/maintenance", Leader, Get, Nodes, admins()},
 		{"POST /shoal/v1/nodes/{id}/maintenance", Leader, Update, Nodes, admins()},
 		{"GET /shoal/v1/nodes/{id}/last-image-copies", Leader, Get, Nodes, admins()},
+		{"GET /shoal/v1/nodes/{id}/containers/{container}/anonymous-data", Leader, Get, Nodes, admins()},
 		{"DELETE /nodes/{id}", Leader, Delete, Nodes, admins()},
 	}
 }
@@ -112,6 +113,8 @@ func serviceRoutes() []Route {
 		{"GET /shoal/v1/stacks/{name}/revisions", Leader, Get, Stacks, readers()},
 		{"GET /shoal/v1/stacks/{name}/missing-images", Leader, Get, Stacks, readers()},
 		{"GET /shoal/v1/stacks/{name}/volumes", Leader, Get, Stacks, readers()},
+		{"GET /shoal/v1/stacks/{name}/variables", Leader, Get, Stacks, readers()},
+		{"GET /shoal/v1/stacks/{name}/inputs", Leader, Get, StackInputs, deployers()},
 		{"POST /shoal/v1/stacks/{name}/rollback", Leader, Update, Stacks, deployers()},
 		{"POST /shoal/v1/stacks/{name}/promote", Leader, Update, Stacks, deployers()},
 		{"POST /shoal/v1/stacks/{name}/abort", Leader, Update, Stacks, deployers()},
@@ -208,7 +211,6 @@ func rpcRoutes() []Route {
 		{"GET /rpc/image-source/", ManagerRPC, Get, Images, nodes()},
 		{"POST /rpc/report", ManagerRPC, Update, Sessions, managers()},
 		{"POST /rpc/refill", ManagerRPC, Update, Cluster, managers()},
-		{"GET /rpc/problems", ManagerRPC, List, Diagnostics, managers()},
 		{"GET /rpc/index", ManagerRPC, Get, Cluster, managers()},
 		{"GET /rpc/hash", ManagerRPC, Get, Cluster, managers()},
 		{"/api/", ManagerRPC, Impersonate, Cluster, managers()},

@@ -4,14 +4,14 @@ import "github.com/docker/docker/api/types/swarm"
 
 // Features are the options that the worker implements itself, for any container of a task.
 type Features struct {
-	Probes *Probes `json:",omitempty" level:"2"`
+	Probes *Probes `json:",omitempty"`
 	// Env is evaluated in order, after the Env of the ContainerSpec.
-	Env []EnvVar `json:",omitempty" level:"2"`
+	Env []EnvVar `json:",omitempty"`
 	// ExpandArgs expands $(NAME) in the command and its arguments, like [EnvVar.Value].
-	ExpandArgs bool          `json:",omitempty" level:"2"`
-	Mounts     []VolumeMount `json:",omitempty" level:"2"`
+	ExpandArgs bool          `json:",omitempty"`
+	Mounts     []VolumeMount `json:",omitempty"`
 	// NonRoot rejects the task if the container would run as root.
-	NonRoot bool `json:",omitempty" level:"2"`
+	NonRoot bool `json:",omitempty"`
 }
 
 // Container is an init container or a sidecar. It has the network identity of the task's

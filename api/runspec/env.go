@@ -12,7 +12,7 @@ type EnvVar struct {
 	Config string `json:",omitempty"`
 	Field  Field  `json:",omitempty"`
 
-	Capacity *Capacity `json:",omitempty" level:"3"`
+	Capacity *Capacity `json:",omitempty"`
 }
 
 // Capacity is the size of the task's node, rounded up to a number of units. Exactly one unit is set.

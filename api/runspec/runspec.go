@@ -29,9 +29,9 @@ type Spec struct {
 	// Ports are published on one address of the task's node. They are not in the
 	// EndpointSpec, where a client or node that knows no addresses would publish
 	// them on all of them.
-	Ports []Port `json:",omitempty" level:"2"`
+	Ports []Port `json:",omitempty"`
 	// Addresses are the static addresses of the service's only task.
-	Addresses []Address `json:",omitempty" level:"2"`
+	Addresses []Address `json:",omitempty"`
 
 	Privileged      bool              `json:",omitempty"`
 	SecurityOpt     []string          `json:",omitempty"` // systempaths=unconfined too, as docker run takes it
@@ -57,35 +57,35 @@ type Spec struct {
 
 	// Binds say what a node does when it lacks the source of a bind mount. Without an
 	// entry, the task is rejected, as in Swarm.
-	Binds []Bind `json:",omitempty" level:"2"`
+	Binds []Bind `json:",omitempty"`
 
 	// Features are those of the main container.
 	Features
-	Volumes []Volume `json:",omitempty" level:"2"`
-	FSGroup *FSGroup `json:",omitempty" level:"2"`
+	Volumes []Volume `json:",omitempty"`
+	FSGroup *FSGroup `json:",omitempty"`
 	// MainName selects the main container in logs and exec, besides "main".
-	MainName string `json:",omitempty" level:"2"`
+	MainName string `json:",omitempty"`
 	// InitContainers run to completion, in order, before the other containers start.
-	InitContainers []Container `json:",omitempty" level:"2"`
+	InitContainers []Container `json:",omitempty"`
 	// Sidecars run in the main container's network namespace. The task fails if one fails.
-	Sidecars []Container `json:",omitempty" level:"2"`
+	Sidecars []Container `json:",omitempty"`
 	// Identity gives replicas stable identities: the task in slot N has the ordinal N-1
 	// and the hostname Identity-ORDINAL, and no ordinal has two tasks at once.
-	Identity string `json:",omitempty" level:"2"`
+	Identity string `json:",omitempty"`
 
 	// StdinOnce closes the standard input of the container when the first attached client closes its own.
-	StdinOnce bool `json:",omitempty" level:"3"`
+	StdinOnce bool `json:",omitempty"`
 	// Pod selects the lifecycle of a Kubernetes pod. A container that exits after it has run stably is
 	// restarted within its task, and a job completes only when its sidecars have, except those in
 	// StartOrder. If there are sidecars, a pause container holds the network of the task.
-	Pod bool `json:",omitempty" level:"3"`
+	Pod bool `json:",omitempty"`
 	// StartOrder names all init containers of a Pod, and the sidecars that start before the main container
 	// and stop after it. The container after such a sidecar waits for its hooks and startup probe.
-	StartOrder []string `json:",omitempty" level:"3"`
+	StartOrder []string `json:",omitempty"`
 
-	CSI *CSI `json:",omitempty" level:"4"`
+	CSI *CSI `json:",omitempty"`
 	// SelfImage has the node create SelfImageName before the task starts.
-	SelfImage bool `json:",omitempty" level:"4"`
+	SelfImage bool `json:",omitempty"`
 }
 
 // SelfImageName has the program of its node's daemon at SelfProgram, and that host's certificate authorities.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/constraint"
+	"shoal/internal/text/constraint"
 )
 
 // Policy is a setting of a service: changing it replaces no task.
@@ -30,15 +30,15 @@ type Policy struct {
 	UpdateRetries int `json:",omitempty"`
 	// UpdatePercent replaces the parallelism of updates with a share of the tasks. As in Kubernetes,
 	// it is rounded down if replicas stop first, and otherwise up. It is at least one task.
-	UpdatePercent int `json:",omitempty" level:"3"`
+	UpdatePercent int `json:",omitempty"`
 	// Recreate stops all outdated tasks before a new one starts, whatever the order, the
 	// parallelism and the disruption budget are.
-	Recreate bool `json:",omitempty" level:"3"`
+	Recreate bool `json:",omitempty"`
 	// ReplaceAfter is how long after the last heartbeat of its node a task is replaced at the earliest,
 	// in nanoseconds. It gets no traffic while the node is down.
-	ReplaceAfter time.Duration `json:",omitempty" level:"4"`
+	ReplaceAfter time.Duration `json:",omitempty"`
 	// Priority orders the tasks that wait for a node, highest first. No task is stopped to make room for another.
-	Priority int `json:",omitempty" level:"4"`
+	Priority int `json:",omitempty"`
 }
 
 // MaxPriority limits Policy.Priority in both directions.

@@ -28,6 +28,9 @@ const ImageLabel = "com.docker.stack.image"
 // OneOffLabel is on the temporary service of "shoal run" and its container, with the name of the original service.
 const OneOffLabel = "shoal.one-off"
 
+// RunOnceLabel is on a service that has its restart policy from Deploy.RunOnce. Managers set it.
+const RunOnceLabel = "shoal.run-once"
+
 // GeneratedLabel is on every version of a secret that a deploy has listed in Spec.GeneratedSecrets. Managers set it.
 const GeneratedLabel = "shoal.generated"
 
@@ -53,13 +56,13 @@ type Spec struct {
 	Configs []swarm.ConfigSpec `json:",omitempty"`
 	// Claims are created or updated by a deploy, and ExternalVolumes must exist. Neither
 	// is part of a revision: data does not roll back, and outlives the stack.
-	Claims          []volumespec.Claim `json:",omitempty" level:"2"`
-	ExternalVolumes []string           `json:",omitempty" level:"2"`
+	Claims          []volumespec.Claim `json:",omitempty"`
+	ExternalVolumes []string           `json:",omitempty"`
 	// Quota limits the stack in addition to the quotas of admins.
-	Quota quotaspec.Amounts `json:",omitzero" level:"4"`
+	Quota quotaspec.Amounts `json:",omitzero"`
 	// GeneratedSecrets names the Secrets that have no Data, because the managers create their value once.
 	// It does not roll back, and outlives the stack. In a revision, such secrets have GeneratedLabel instead.
-	GeneratedSecrets []string `json:",omitempty" level:"5"`
+	GeneratedSecrets []string `json:",omitempty"`
 }
 
 // Service is one service of a stack.
@@ -76,7 +79,7 @@ type Deploy struct {
 	// Atomic brings the whole stack back to its last revision if a service does
 	// not converge.
 	Atomic bool `json:",omitempty"`
-	// Timeout bounds that; 0: no limit.
+	// Timeout bounds that; 0: the deploy fails after 10 minutes without progress.
 	Timeout time.Duration `json:",omitempty"` // nanoseconds
 	// ResetReplicas applies the replica counts of Spec to autoscaled services too.
 	ResetReplicas bool `json:",omitempty"`
@@ -89,10 +92,36 @@ type Deploy struct {
 	RerunJobs bool `json:",omitempty"`
 	// Message is recorded in the history.
 	Message string `json:",omitempty"`
-	// AllowSecondWriter accepts a new service with the image, command and writable volume of one that Spec lacks.
+	// AllowSecondWriter has no effect. The label shoal.volume.shareable of a mount allows a second writer.
 	AllowSecondWriter bool `json:",omitempty"`
-	// Commit is recorded in the revision, from feature level 5 on. It is no reason for a new one.
+	// Commit is recorded in the revision. It is no reason for a new one.
 	Commit Commit `json:",omitzero"`
+	// ProjectPaths belong to the stack: a deploy from another checkout finds the same data, and another stack gets its own.
+	ProjectPaths []ProjectPath `json:",omitempty"`
+	// Inputs are stored with the revision. The services that the stack's last inputs defined, and that Spec
+	// lacks, are then removed, unless KeepServices is set.
+	Inputs       *Inputs `json:",omitempty"`
+	KeepServices bool    `json:",omitempty"`
+	// RunOnce names the services whose files do not say whether they are servers. One that is new, and has no
+	// route, probe or autoscaler, is complete when it exits with 0.
+	RunOnce []string `json:",omitempty"`
+	// Unchanged names the secrets and configs of Spec that have no Data, and keep their value.
+	Unchanged []string `json:",omitempty"`
+	// FromStoredFiles means that only overrides of variables differ from the last deploy. A rollback keeps their effect.
+	FromStoredFiles bool `json:",omitempty"`
+	// BaseRevision is the stack's revision when the client began, or 0 if it had none. The deploy is
+	// refused if it would undo a later one. nil: it is not checked.
+	BaseRevision *uint64 `json:",omitempty"`
+}
+
+// ProjectPath is a directory of the project in which a service keeps data, and that the files write as a relative path.
+type ProjectPath struct {
+	Source   string // as the bind mounts of the spec have it
+	Relative string // the end of Source, such as data for ./data
+	// HasFiles means that the directory has files on the client.
+	HasFiles bool `json:",omitempty"`
+	// OnNode means that the client is a node of the cluster.
+	OnNode bool `json:",omitempty"`
 }
 
 // What a deploy does with an object.
@@ -118,6 +147,8 @@ type Plan struct {
 	// RollbackTo is the revision that a rollback restores, and SkippedJobs are the jobs that it does not run.
 	RollbackTo  uint64   `json:",omitempty"`
 	SkippedJobs []string `json:",omitempty"`
+	// Snapshots describe those that a rollback with data restores.
+	Snapshots []string `json:",omitempty"`
 }
 
 // Action is what becomes of one object.
@@ -125,7 +156,7 @@ type Action struct {
 	Kind   string // "service", "network", "secret", "config", "claim", "quota" or, for a release, "hook"
 	Name   string
 	Action string // see the constants
-	// Reason tells a person why a service gets new tasks. Older managers omit it.
+	// Reason tells a person why a service gets new tasks.
 	Reason string `json:",omitempty"`
 	// Old and New are the specs of a service that changes, when a plan is asked
 	// for: what has been done is in the revisions.
@@ -174,9 +205,22 @@ type Stack struct {
 	// Author and Commit are those of Revision.
 	Author string `json:",omitempty"`
 	Commit Commit `json:",omitzero"`
+	// Checkouts are those of its Inputs.
+	Checkouts []string `json:",omitempty"`
 	// GeneratedSecrets are not among Secrets, and are not removed with the stack.
 	GeneratedSecrets []string `json:",omitempty"`
+	// Removal is set in the phase Removing, except by a leader of 1.2.0.
+	Removal RemovalState `json:",omitempty"`
 }
+
+// RemovalState says whether the removal of a stack can finish without another change.
+type RemovalState string
+
+// The states of a removal.
+const (
+	RemovalProgressing RemovalState = "progressing"
+	RemovalBlocked     RemovalState = "blocked" // one of its objects is in use, and Message names it
+)
 
 // TaskLogs are the last lines of a task's output, without the values of its secrets.
 type TaskLogs struct {
@@ -202,6 +246,8 @@ type Progress struct {
 	Verdict *api.Verdict `json:",omitempty"`
 	// DownBefore means that the stack's last deploy does not wait for it, because it was down already and has not changed.
 	DownBefore bool `json:",omitempty"`
+	// WaitsForData is set during a snapshot or a restore, which does not count toward the timeout of a deploy.
+	WaitsForData bool `json:",omitempty"`
 }
 
 // Revision is one accepted deploy of a stack.
@@ -221,6 +267,8 @@ type Revision struct {
 	Commit Commit `json:",omitzero"`
 	// Changes say briefly how it differs from the revision before it, if that is stored: a line for each object.
 	Changes []string `json:",omitempty"`
+	// Chart is NAME-VERSION if this is also the revision of a release, which has the same number.
+	Chart string `json:",omitempty"`
 }
 
 // Automatic is the author of a rollback that the managers have started.

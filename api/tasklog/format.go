@@ -10,7 +10,7 @@ import (
 	"iter"
 	"time"
 
-	"shoal/internal/dockerlog"
+	"shoal/internal/docker/dockerlog"
 )
 
 // A response is a sequence of lines. An empty one keeps the connection open, one that starts with "{" is a Record,

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/apierr"
-	"shoal/internal/timeutil"
+	"shoal/internal/text/timeutil"
 )
 
 // Path is the route of a Query.
@@ -90,8 +90,10 @@ func (q Query) Values() url.Values {
 
 // ParseQuery reads the parameters of a request. The caller completes the query if necessary, and checks it.
 func ParseQuery(values url.Values) (q Query, err error) {
-	q = Query{Stack: values.Get("stack"), Service: values.Get("service"), Task: values.Get("task"), Container: values.Get("container")}
-	q.Grep = values.Get("grep")
+	q = Query{
+		Stack: values.Get("stack"), Service: values.Get("service"), Task: values.Get("task"), Container: values.Get("container"),
+		Grep: values.Get("grep"),
+	}
 	if q.Since, q.Until, err = timeutil.ParseRange(values, time.Now()); err != nil {
 		return q, err
 	}

@@ -87,7 +87,7 @@ func TestMergeOpensOnlyLogsThatOverlap(t *testing.T) {
 }
 
 func TestQueriesAreChecked(t *testing.T) {
-	valid := Query{Service: "web", Revision: 3, Container: "main", Follow: true, Filter: Filter{Since: second(1), Until: second(2), Grep: "a&b", Tail: new(0)}}
+	valid := Query{Service: "web", Revision: 3, Container: "main", Follow: true, Since: second(1), Until: second(2), Grep: "a&b", Tail: new(0)}
 	if got, err := ParseQuery(valid.Values()); err != nil || !cmp.Equal(got, valid) || got.Check() != nil {
 		t.Errorf("got %+v: %v", got, err)
 	}

@@ -3,11 +3,12 @@ package usage
 import (
 	"errors"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"shoal/internal/text/lazyregexp"
 )
 
 const (
@@ -97,7 +98,7 @@ func RouteHost(route string) string {
 	return route
 }
 
-var statusPattern = regexp.MustCompile(`^[1-5](xx|\d\d)$`)
+var statusPattern = lazyregexp.New(`^[1-5](xx|\d\d)$`)
 
 // CheckStatus refuses what is neither a status nor a class of them.
 func CheckStatus(text string) error {

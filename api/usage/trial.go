@@ -3,7 +3,7 @@ package usage
 import "time"
 
 // Trial counts the requests that a canary's weight has assigned at random, so that both versions got the same
-// kinds of requests. It is zero outside canary updates, and in the reports of older proxies and nodes.
+// kinds of requests. It is zero outside canary updates.
 type Trial struct {
 	// Started includes the requests that are still open. The other fields count a request when it ends.
 	Started uint64 `json:"started,omitempty"`

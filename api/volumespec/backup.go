@@ -28,7 +28,7 @@ type BackupPolicy struct {
 	// VerifyCommand runs on the restored data, in the image of the volume's service.
 	VerifyCommand []string `json:",omitempty"`
 	// VerifyStart makes each verification start the volume's service on the restored data.
-	VerifyStart bool `json:",omitempty" level:"4"`
+	VerifyStart bool `json:",omitempty"`
 }
 
 // BackupCheck says what is known of whether a backup restores.

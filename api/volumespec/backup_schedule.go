@@ -15,7 +15,7 @@ const (
 
 // Timetable parses the schedule.
 func (s BackupSchedule) Timetable() (*jobspec.Timetable, error) {
-	return (&jobspec.Policy{Cron: []string{s.Schedule}, TimeZone: s.TimeZone}).Timetable()
+	return jobspec.NewTimetable(s.TimeZone, s.Schedule)
 }
 
 // Validate returns the first mistake in the schedule or its retention.

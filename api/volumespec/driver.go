@@ -6,6 +6,7 @@ type Driver string
 // The drivers.
 const (
 	Docker    Driver = "docker"    // a plain named volume of the engine; not for classes
+	Host      Driver = "host"      // a directory of the user that bind mounts use in place; not for classes
 	Directory Driver = "directory" // a directory on one node
 	XFS       Driver = "xfs"       // a loop file on one node, which enforces the size
 	Shared    Driver = "shared"    // a directory that all eligible nodes have mounted
@@ -30,6 +31,8 @@ func (d Driver) Traits() Traits {
 	switch d {
 	case Docker:
 		return Traits{Local: true, Plain: true}
+	case Host:
+		return Traits{Local: true}
 	case Directory:
 		return Traits{Local: true, Registrable: true}
 	case XFS:

@@ -44,7 +44,7 @@ type FailoverRecord struct {
 	At       time.Time
 	From, To string // hostnames
 	// Fence has succeeded, so any node may continue on the same data. To and the times of lost writes are then empty.
-	Fence Fence `json:",omitempty" level:"4"`
+	Fence Fence `json:",omitempty"`
 	// Writes between LostFrom and LostTo may be only in the old copy, which is in the trash.
 	// They are equal if the standby copy had all writes.
 	LostFrom, LostTo time.Time

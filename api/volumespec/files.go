@@ -34,3 +34,9 @@ type FileList struct {
 	Files     []File
 	Truncated bool `json:",omitempty"` // the directory has more than MaxListedFiles
 }
+
+// AnonymousData is an anonymous volume in which a container has added or changed a file.
+type AnonymousData struct {
+	Target    string // in the container
+	Directory string // on the host
+}

@@ -40,15 +40,15 @@ type Class struct {
 	TrashTime   time.Duration `json:",omitempty"`
 	Default     bool          `json:",omitempty"` // used by claims that name no class
 	// Fence allows failover on shared storage. It also applies to existing volumes.
-	Fence Fence `json:",omitempty" level:"4"`
+	Fence Fence `json:",omitempty"`
 
 	// These are for the driver CSI. Secret names a secret with NAME=VALUE lines, which every call gets.
 	// MountOptions and SnapshotClass also apply to existing volumes.
-	Secret       string   `json:",omitempty" level:"4"`
-	FSType       string   `json:",omitempty" level:"4"`
-	MountOptions []string `json:",omitempty" level:"4"`
+	Secret       string   `json:",omitempty"`
+	FSType       string   `json:",omitempty"`
+	MountOptions []string `json:",omitempty"`
 	// SnapshotClass stores snapshots and the temporary copies of backups. Unset, it is DefaultClass.
-	SnapshotClass string `json:",omitempty" level:"4"`
+	SnapshotClass string `json:",omitempty"`
 }
 
 // Access limits which tasks may mount a volume at the same time.
@@ -82,14 +82,18 @@ const (
 	Drain  = "drain"
 )
 
-// Labels of a plain volume's mount, which the stock docker CLI can set too.
+// Labels of a plain volume's mount, which the stock docker CLI can set too. On a container, LabelShareable
+// applies to all its volumes, and LabelOnNodeLoss to its anonymous volumes and host directories.
 const (
 	LabelOnNodeLoss = "shoal.volume.on-node-loss" // Wait or Empty
-	LabelShareable  = "shoal.volume.shareable"    // "true": tasks of one slot may overlap
+	LabelShareable  = "shoal.volume.shareable"    // "true": any tasks may write at once
 )
 
 // LabelBackup with the value "false", on a claim or a mount, keeps a volume out of the backups of its tasks' other volumes.
 const LabelBackup = "shoal.volume.backup"
+
+// LabelSnapshot with the value "false", on a claim, a mount or a container, turns off the snapshots before changes.
+const LabelSnapshot = "shoal.volume.deploy-snapshot"
 
 // Claim requests storage. A mount whose source is Name uses it.
 type Claim struct {
@@ -111,11 +115,11 @@ type Claim struct {
 	Standby   *Standby  `json:",omitempty"`
 	Quiesce   *Quiesce  `json:",omitempty"`
 
-	Failover *Failover `json:",omitempty" level:"3"`
+	Failover *Failover `json:",omitempty"`
 
-	Backup *BackupPolicy `json:",omitempty" level:"3"`
+	Backup *BackupPolicy `json:",omitempty"`
 
-	Topology *Topology `json:",omitempty" level:"4"`
+	Topology *Topology `json:",omitempty"`
 }
 
 // Schedule takes snapshots periodically. Retention never removes manual snapshots.
@@ -163,7 +167,7 @@ type Repository struct {
 	// CredentialsSecret holds lines such as AWS_ACCESS_KEY_ID=VALUE.
 	CredentialsSecret string `json:",omitempty"`
 	// Init lets a backup initialize a missing repository although its URL has had backups.
-	Init bool `json:",omitempty" level:"3"`
+	Init bool `json:",omitempty"`
 	// Name refers to a stored repository, which supplies the URL and the secrets.
-	Name string `json:",omitempty" level:"3"`
+	Name string `json:",omitempty"`
 }

@@ -89,16 +89,16 @@ type Backup struct {
 	Scheduled  bool   `json:",omitempty"` // retention removes no others
 
 	// SetSize is the number of volumes that were captured at TakenAt, if there were several. Each has its own backup.
-	SetSize int `json:",omitempty" level:"4"`
+	SetSize int `json:",omitempty"`
 	// DataID and ScheduleID tell apart the volumes that have had one name. Backups that agree in either are of the same.
-	DataID     string `json:",omitempty" level:"4"`
-	ScheduleID string `json:",omitempty" level:"4"`
+	DataID     string `json:",omitempty"`
+	ScheduleID string `json:",omitempty"`
 
-	Check BackupCheck `json:",omitempty" level:"4"`
+	Check BackupCheck `json:",omitempty"`
 	// Incomplete means that the repository lacks another backup of its set.
-	Incomplete bool `json:",omitempty" level:"4"`
+	Incomplete bool `json:",omitempty"`
 	// Earlier means that a newer volume has reused the name.
-	Earlier bool `json:",omitempty" level:"4"`
+	Earlier bool `json:",omitempty"`
 }
 
 // Status returns what is known of the backup, in words.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/cli/internal/contexts"
+	"shoal/cli/connect/contexts"
 )
 
 // builderHeadStart is long, because a build on another manager takes longer still, and restarts services.
@@ -13,8 +13,8 @@ const builderHeadStart = 10 * time.Second
 // PreferBuilder makes Connect start with the manager that has the build cache of a stack.
 func (s *Shell) PreferBuilder(stack string) { s.builtStack = stack }
 
-// builderOf returns the manager to try first. Without a record, that is the host on which colleagues and
-// older clients are most likely to have built, which is not worth a longer wait.
+// builderOf returns the manager to try first. Without a record, that is the host on which colleagues
+// are most likely to have built, which is not worth a longer wait.
 func builderOf(c contexts.Context, stack string) (address string, headStart time.Duration) {
 	if recorded := c.Builders[stack]; slices.Contains(c.Addresses(), recorded) {
 		return recorded, builderHeadStart

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/cli/internal/contexts"
+	"shoal/cli/connect/contexts"
 )
 
 func TestOnlyAManagerWithABuildCacheIsAwaited(t *testing.T) {

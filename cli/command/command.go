@@ -13,7 +13,7 @@ import (
 
 	ucli "github.com/urfave/cli/v2"
 
-	"shoal/cli/internal/sshcluster"
+	"shoal/cli/connect/sshcluster"
 )
 
 // Command is one node of the command tree. It becomes an urfave/cli command;
@@ -108,10 +108,10 @@ func plural(n int) string {
 	return fmt.Sprintf("%d arguments", n)
 }
 
-// App makes the urfave/cli application of the tree. Nothing of its own help,
+// App makes the urfave/cli application for a line. Nothing of its own help,
 // version, completion or error printing is wanted.
-func (s *Shell) App() *ucli.App {
-	root := s.Root.urfave()
+func (s *Shell) App(line *Line) *ucli.App {
+	root := s.Root.urfave(line.command)
 	return &ucli.App{
 		Name: root.Name, Usage: root.Usage,
 		Flags: root.Flags, Commands: root.Subcommands,
@@ -123,7 +123,13 @@ func (s *Shell) App() *ucli.App {
 	}
 }
 
-func (c *Command) urfave() *ucli.Command {
+// isWithin reports whether c is a group or one of the commands below it.
+func (c *Command) isWithin(group *Command) bool {
+	return c == group || c.parent != nil && c.parent.isWithin(group)
+}
+
+// urfave converts c, and those of its subcommands that lead to target.
+func (c *Command) urfave(target *Command) *ucli.Command {
 	u := &ucli.Command{
 		Name: c.Name, Aliases: c.Aliases, Usage: c.Short,
 		HideHelp: true, HideHelpCommand: true,
@@ -135,12 +141,14 @@ func (c *Command) urfave() *ucli.Command {
 		},
 	}
 	for _, sub := range c.Commands {
-		u.Subcommands = append(u.Subcommands, sub.urfave())
+		if target.isWithin(sub) {
+			u.Subcommands = append(u.Subcommands, sub.urfave(target))
+		}
 	}
 	if c.isRunnableGroup() { // urfave/cli would take an operand for a subcommand, even after "--"
 		itself := *c
 		itself.Commands = nil
-		u.Subcommands = append(u.Subcommands, itself.urfave())
+		u.Subcommands = append(u.Subcommands, itself.urfave(target))
 		return u
 	}
 	for _, f := range c.Flags.List {

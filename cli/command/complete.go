@@ -17,7 +17,7 @@ import (
 	"shoal/api/notify"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
-	"shoal/cli/internal/contexts"
+	"shoal/cli/connect/contexts"
 )
 
 // completeTimeout: a user waits with a finger on the tab key.

@@ -18,8 +18,8 @@ import (
 	"github.com/moby/term"
 
 	"shoal/api/client"
-	"shoal/cli/internal/contexts"
-	"shoal/cli/internal/sshcluster"
+	"shoal/cli/connect/contexts"
+	"shoal/cli/connect/sshcluster"
 )
 
 const (
@@ -35,15 +35,23 @@ type connection struct {
 	ssh             *sshcluster.Transport // nil for other addresses
 	announce        func()
 	hasChangedNodes atomic.Bool
+	levelGuard      levelGuard
 }
 
 func (c *connection) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !sshcluster.IsRead(r) {
 		c.announce()
+		if refusal, err := c.levelGuard.check(r, c.send); refusal != nil || err != nil {
+			return refusal, err
+		}
 		if strings.Contains(r.URL.Path, "/nodes/") {
 			c.hasChangedNodes.Store(true)
 		}
 	}
+	return c.send(r)
+}
+
+func (c *connection) send(r *http.Request) (*http.Response, error) {
 	if c.ssh != nil {
 		return c.ssh.RoundTrip(r)
 	}

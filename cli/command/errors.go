@@ -2,10 +2,6 @@ package command
 
 import (
 	"fmt"
-
-	"github.com/containerd/errdefs"
-
-	"shoal/internal/apierr"
 )
 
 // ExitError ends the process with a code; a nil err prints nothing.
@@ -42,14 +38,3 @@ const (
 	CodeTimeout     = 124 // --wait-timeout passed before the service converged
 	CodeInterrupted = 130 // Ctrl-C
 )
-
-// NeedsUpgrade explains the error of a route that names no object, if the cluster does not have that route.
-func NeedsUpgrade(err error, feature string) error {
-	if field := apierr.UnknownField(err); field != "" {
-		return fmt.Errorf(`this cluster does not support the setting %s: upgrade all managers, then run "shoal cluster finalize"`, field)
-	}
-	if errdefs.IsNotFound(err) {
-		return fmt.Errorf(`this cluster does not support %s: upgrade all managers, then run "shoal cluster finalize"`, feature)
-	}
-	return err
-}

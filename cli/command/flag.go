@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"shoal/cli/option"
+	"shoal/cli/load/option"
 )
 
 // Value is what a flag holds; Docker's option types are values.

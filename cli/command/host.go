@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"shoal/api/client"
-	"shoal/cli/internal/contexts"
+	"shoal/cli/connect/contexts"
 )
 
 // DefaultEngine is the socket of the Docker Engine on this machine.

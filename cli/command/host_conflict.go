@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"shoal/api/client"
-	"shoal/cli/internal/contexts"
+	"shoal/cli/connect/contexts"
 )
 
 // announcement returns the line that names a resolved host before a change, or "" if no other cluster can be meant.

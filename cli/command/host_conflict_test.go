@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/cli/internal/contexts"
+	"shoal/cli/connect/contexts"
 )
 
 // shellWith returns a shell whose user has a context for each host. The last one is current.

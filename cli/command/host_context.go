@@ -11,7 +11,7 @@ import (
 	"github.com/docker/cli/cli/config"
 	"github.com/docker/cli/cli/context/docker"
 
-	"shoal/cli/internal/contexts"
+	"shoal/cli/connect/contexts"
 )
 
 func dockerConfigDir(getenv func(string) string) string {

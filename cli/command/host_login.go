@@ -13,8 +13,8 @@ import (
 
 	"shoal/api/access"
 	"shoal/api/client"
-	"shoal/cli/internal/contexts"
-	"shoal/cli/internal/sshcluster"
+	"shoal/cli/connect/contexts"
+	"shoal/cli/connect/sshcluster"
 )
 
 // LoginDomain ends the names of tokens in a credential helper. It can never be a registry.

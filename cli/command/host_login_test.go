@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/cli/internal/contexts"
+	"shoal/cli/connect/contexts"
 )
 
 const fakeHelper = `#!/bin/sh
@@ -19,7 +19,7 @@ esac
 `
 
 func storeLogin(s *Shell, hosts ...string) error {
-	_, err := s.storeContext(contexts.Context{Login: contexts.Login{Hosts: hosts, Token: "hunter2"}})
+	_, err := s.storeContext(contexts.Context{Hosts: hosts, Token: "hunter2"})
 	return err
 }
 
@@ -69,7 +69,10 @@ func TestDefaultKeepsTheLogin(t *testing.T) {
 	if h, err := (Host{Addr: old}).resolve(s.Getenv, false); h.token != "hunter2" || !strings.Contains(stderr.String(), "context use a.invalid") {
 		t.Errorf("the earlier login has the token %q: %v\n%s", h.token, err, &stderr)
 	}
-	if hosts, err := s.Logout(); len(hosts) != 2 {
+	if hosts, err := s.Logout(); len(hosts) != 1 || hosts[0] != created {
 		t.Errorf("logged out of %v: %v", hosts, err)
+	}
+	if !strings.Contains(stderr.String(), "Other clusters are still stored") {
+		t.Errorf("the logout does not mention the earlier login:\n%s", &stderr)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/client"
-	"shoal/cli/internal/contexts"
+	"shoal/cli/connect/contexts"
 )
 
 // Logout removes the context that the flags or SHOAL_HOST name, or else the current one, and returns its addresses.
@@ -22,11 +22,11 @@ func (s *Shell) Logout() (addresses []string, _ error) {
 		if err != nil {
 			return err
 		}
-		for _, c := range removed {
-			if err := store.Remove(c.Name); err != nil {
+		if removed != nil {
+			addresses = removed.Addresses()
+			if err := store.Remove(removed.Name); err != nil {
 				return err
 			}
-			addresses = append(addresses, c.Addresses()...)
 		}
 		if len(store.All()) > 0 {
 			fmt.Fprintln(s.Err, "Other clusters are still stored: see 'shoal context ls'")
@@ -36,31 +36,29 @@ func (s *Shell) Logout() (addresses []string, _ error) {
 	return addresses, err
 }
 
-// loggedOut returns the contexts that Logout removes.
-func (s *Shell) loggedOut(store *contexts.Store) ([]contexts.Context, error) {
-	removed := store.Active()
-	if named := cmp.Or(store.Find(s.Host.context), store.At(cmp.Or(s.Host.Addr, s.Getenv("SHOAL_HOST")))); named != nil {
-		removed = []contexts.Context{*named}
-	}
+// loggedOut returns the context that Logout removes, or nil.
+func (s *Shell) loggedOut(store *contexts.Store) (*contexts.Context, error) {
 	isUnknown := s.Host.context != "" && store.Find(s.Host.context) == nil && !store.IsDockerContext(s.Host.context)
 	if isUnknown {
 		return nil, contexts.NotFound(s.Host.context)
 	}
-	return removed, nil
+	host := cmp.Or(s.Host.Addr, s.Getenv("SHOAL_HOST"))
+	return cmp.Or(store.Find(s.Host.context), store.At(host), store.Current()), nil
 }
 
 // RevokeLogin has the cluster revoke the token that Logout is about to remove. A failure is only a warning.
 func (s *Shell) RevokeLogin(ctx context.Context) {
 	store, _ := contexts.Load(s.ConfigDir()) // Logout reports both errors
-	removed, _ := s.loggedOut(store)
-	for _, c := range removed {
-		token, err := store.TokenOf(c.Login)
-		if token != "" {
-			err = revokeLogin(ctx, client.Config{Host: c.Host(), Token: token, CAFile: c.CAFile, UserAgent: "shoal/" + s.Version, Dial: s.Dial})
-		}
-		if err != nil && !errdefs.IsUnauthorized(err) {
-			s.Warn([]string{fmt.Sprintf("the token stays valid until it expires or an admin runs 'shoal token rm': %v", err)})
-		}
+	c, _ := s.loggedOut(store)
+	if c == nil {
+		return
+	}
+	token, err := store.TokenOf(c.Login)
+	if token != "" {
+		err = revokeLogin(ctx, client.Config{Host: c.Host(), Token: token, CAFile: c.CAFile, UserAgent: "shoal/" + s.Version, Dial: s.Dial})
+	}
+	if err != nil && !errdefs.IsUnauthorized(err) {
+		s.Warn([]string{fmt.Sprintf("the token stays valid until it expires or an admin runs 'shoal token rm': %v", err)})
 	}
 }
 

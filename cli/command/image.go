@@ -10,13 +10,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
-	"shoal/internal/pin"
+	"shoal/internal/docker/pin"
 )
-
-// ResolveTimeout is how long a registry has to tell a digest; one that does not
-// is only worth a warning. 5s: three round trips with TLS across an ocean, and
-// one packet that is lost.
-const ResolveTimeout = pin.Timeout
 
 // CheckImage refuses what is no image reference.
 func CheckImage(image string) error {

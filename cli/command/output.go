@@ -6,11 +6,11 @@ import (
 	"encoding/json"
 	"io"
 	"reflect"
-	"regexp"
 	"strings"
 
-	"shoal/api/specdiff"
 	"shoal/cli/format"
+	"shoal/core/specdiff"
+	"shoal/internal/text/lazyregexp"
 )
 
 // document is the result of a command for --output.
@@ -77,7 +77,7 @@ func (s *Shell) printDocument() error {
 	return s.PrintJSON(json.RawMessage(data))
 }
 
-var jsonString = regexp.MustCompile(`"(\\.|[^"\\])*"`)
+var jsonString = lazyregexp.New(`"(\\.|[^"\\])*"`)
 
 // maskStrings keeps JSON valid even if a hidden value looks like a number or a keyword.
 func maskStrings(data []byte, mask func(string) string) []byte {

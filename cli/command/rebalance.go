@@ -1,6 +1,6 @@
 package command
 
-import "shoal/cli/internal/extension"
+import "shoal/cli/load/extension"
 
 // AddRebalance adds the setting of a service or the cluster. fallback is the word
 // that takes it back.

@@ -8,7 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
-	"shoal/cli/internal/sshcluster"
+	"shoal/cli/connect/sshcluster"
 )
 
 // NodeRef turns "self" into the ID of the node that is asked.

@@ -18,9 +18,10 @@ import (
 	docker "github.com/docker/docker/client"
 
 	"shoal/api/client"
-	"shoal/cli/internal/contexts"
-	"shoal/cli/internal/localfile"
+	"shoal/cli/connect/contexts"
+	"shoal/cli/localfile"
 	"shoal/internal/apierr"
+	"shoal/internal/text/textfile"
 )
 
 // Shell is one run of the command line: its streams, its connection and the
@@ -34,6 +35,10 @@ type Shell struct {
 	Dial    func(ctx context.Context, network, addr string) (net.Conn, error) // replaces the host's, in tests
 	// DirectoryContext returns the x-context of the compose file in the working directory, or "".
 	DirectoryContext func() string
+	// PullOnly is the one tag whose builds get a newer base image, in the automatic update of a Git source.
+	PullOnly string
+	// IsSource means that a Git source runs the command.
+	IsSource bool
 
 	Host        Host           // values of the global flags
 	showVersion bool           // value of --version, which is looked for before parsing
@@ -137,5 +142,5 @@ func (s *Shell) ReadValue(flag, path string) (string, error) {
 	if err != nil && flag != "" {
 		err = fmt.Errorf("--%s: %s: %w", flag, localfile.DisplayName(path), err)
 	}
-	return strings.TrimSpace(string(localfile.ToUTF8(data))), err
+	return strings.TrimSpace(string(textfile.ToUTF8(data))), err
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/internal/spelling"
+	"shoal/internal/text/spelling"
 )
 
 const maxSuggestions = 4

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/shellword"
+	"shoal/internal/text/shellword"
 )
 
 // FuncValue is a Value that only parses. Do not use it for a flag whose value is read back, as the daemon's are.

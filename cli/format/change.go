@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"shoal/api/specdiff"
+	"shoal/core/specdiff"
 )
 
 // WriteChanges prints changes under a title.

@@ -7,8 +7,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/appspec"
-	"shoal/api/specdiff"
 	"shoal/api/stackspec"
+	"shoal/core/specdiff"
 )
 
 func TestMaskerText(t *testing.T) {
@@ -43,8 +43,8 @@ func contentWithPassword(version, password string) appspec.Content {
 		Computed: "login: '" + password + "'\napi:\n  token: 1" + version + "7\nsize: " + version + "\n",
 		Spec: stackspec.Spec{
 			Services: []stackspec.Service{serviceWithEnv("shop_web", 1, "DB=db://u:"+password+"@db/shop", "SAME=1")},
-			Secrets:  []swarm.SecretSpec{{Annotations: swarm.Annotations{Name: "shop_password"}, Data: []byte(password)}},
-			Configs:  []swarm.ConfigSpec{{Annotations: swarm.Annotations{Name: "shop_conf"}, Data: []byte("port 1\nlogin " + password + "\n")}},
+			Secrets:  []swarm.SecretSpec{{Name: "shop_password", Data: []byte(password)}},
+			Configs:  []swarm.ConfigSpec{{Name: "shop_conf", Data: []byte("port 1\nlogin " + password + "\n")}},
 		},
 		Hooks: []appspec.Hook{{Events: []appspec.Event{appspec.PreUpgrade}, Service: serviceWithEnv("shop_migrate", 1, "TO="+version)}},
 	}

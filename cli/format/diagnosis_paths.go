@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"shoal/api"
-	"shoal/internal/natural"
+	"shoal/internal/text/natural"
 )
 
 // maxPairs is how many pairs of nodes, or nodes that cause them, a line of findings names.

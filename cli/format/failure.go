@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"shoal/api/failure"
-	"shoal/internal/plain"
+	"shoal/internal/text/plain"
 )
 
 // FailureRow is a row of `service failures`.

@@ -12,7 +12,7 @@ import (
 func TestSharedFindingIsPrintedOnce(t *testing.T) {
 	var d api.Diagnosis
 	for i := range 50 {
-		d.Findings = append(d.Findings, api.NodeFinding{Node: fmt.Sprint("n", i), Finding: api.Finding{Check: "clock", Level: api.Warn, Detail: "drifts", Remedy: "enable chrony"}})
+		d.Findings = append(d.Findings, api.NodeFinding{Node: fmt.Sprint("n", i), Check: "clock", Level: api.Warn, Detail: "drifts", Remedy: "enable chrony"})
 	}
 	var out strings.Builder
 	err := WriteDiagnosis(&out, d)
@@ -24,7 +24,7 @@ func TestSharedFindingIsPrintedOnce(t *testing.T) {
 func TestLargeClusterFitsOnAScreen(t *testing.T) {
 	var d api.Diagnosis
 	closedPort := func(from, to string) api.NodeFinding {
-		return api.NodeFinding{Node: from, Finding: api.Finding{Check: "to " + to, Level: api.Bad, Detail: "no reply", Remedy: "open the port"}}
+		return api.NodeFinding{Node: from, Check: "to " + to, Level: api.Bad, Detail: "no reply", Remedy: "open the port"}
 	}
 	for i := range 50 {
 		name := fmt.Sprint("n", i)

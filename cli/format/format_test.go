@@ -177,11 +177,11 @@ func TestNodeList(t *testing.T) {
 	cluster := &swarm.ClusterInfo{TLSInfo: one.Description.TLSInfo}
 	spare := swarm.Node{ID: "n4xxxxxxxxxxxxxxxxxxxxxxx"}
 	spare.Description.Hostname, spare.Status.State, spare.Spec.Availability = "host11", "ready", "active"
-	nodes := []Node{
-		{Node: ten, ManagerStatus: &ManagerStatus{ManagerStatus: *ten.ManagerStatus}},
+	nodes := []api.Node{
+		{Node: ten, ManagerStatus: &api.ManagerStatus{ManagerStatus: *ten.ManagerStatus}},
 		{Node: two, ManagerStatus: nil},
-		{Node: one, ManagerStatus: &ManagerStatus{ManagerStatus: *one.ManagerStatus}},
-		{Node: spare, ManagerStatus: &ManagerStatus{ManagerStatus: swarm.ManagerStatus{Reachability: "reachable"}, Standby: true}},
+		{Node: one, ManagerStatus: &api.ManagerStatus{ManagerStatus: *one.ManagerStatus}},
+		{Node: spare, ManagerStatus: &api.ManagerStatus{Reachability: "reachable", Standby: true}},
 	}
 	for name, format := range map[string]string{"node-table": "", "node-json": "json", "node-tls": `table {{.Hostname}}\t{{.TLSStatus}}`} {
 		t.Run(name, func(t *testing.T) {
@@ -257,7 +257,7 @@ func TestInspect(t *testing.T) {
 
 func TestWhy(t *testing.T) {
 	now := time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC)
-	for name, w := range map[string]Why{
+	for name, w := range map[string]api.Why{
 		"why": {
 			Kind: "task", ID: "t1xxxxxxxxxxxxxxxxxxx", Name: "web.1", State: "pending", DesiredState: "running",
 			Cause: "no node has 4 GiB to spare", Evidence: []string{"host1: 1 GiB free", "host2: down"}, Fix: "add memory, or lower --reserve-memory",
@@ -269,18 +269,18 @@ func TestWhy(t *testing.T) {
 		"why-container": {
 			Kind: "service", ID: "s1xxxxxxxxxxxxxxxxxxx", Name: "web", State: "0 of 1 running", DesiredState: "1 running",
 			Cause: "task web.1.t2: restarting in 12s \x1b[2J(restart 5)", Evidence: []string{"ready: 1"}, Fix: "see what its health check said",
-			Container: &Testimony{
+			Container: &api.Testimony{
 				Task: "web.1.t1", Output: []string{"listening", "\x1b[31mpanic\x1b[0m: no database"}, Missing: []string{"what came before"},
-				Health: []Checkup{
+				Health: []api.Checkup{
 					{At: now.Add(-time.Minute), ExitCode: -1, Output: "Health check exceeded timeout (3s)", Times: 3},
 					{At: now.Add(-5 * time.Second), ExitCode: 7, Output: "* Trying 127.0.0.1:80\ncurl: (7) Failed to connect"},
 				},
 			},
 		},
-		"why-silent": {Kind: "task", ID: "t1", Name: "web.1", State: "failed", Cause: "it failed", Container: &Testimony{Task: "web.1.t1"}},
+		"why-silent": {Kind: "task", ID: "t1", Name: "web.1", State: "failed", Cause: "it failed", Container: &api.Testimony{Task: "web.1.t1"}},
 		"why-lost": {
 			Kind: "task", ID: "t1", Name: "web.1", State: "failed", Cause: "it failed",
-			Container: &Testimony{Task: "web.1.t1", Missing: []string{"node h2 cannot be reached: it is down"}},
+			Container: &api.Testimony{Task: "web.1.t1", Missing: []string{"node h2 cannot be reached: it is down"}},
 		},
 	} {
 		var out bytes.Buffer
@@ -329,7 +329,7 @@ func TestDiagnosis(t *testing.T) {
 			{From: "host1", To: "host3", HasMesh: true, Error: "timeout"},
 			{From: "host1", To: "host4", RTT: time.Millisecond, MTU: 1500},
 		},
-		Findings: []api.NodeFinding{{Node: "host3", Finding: api.Finding{Check: "reachable", Level: api.Bad, Detail: "the leader does not reach 192.0.2.3:2377", Remedy: "see that the node is up"}}},
+		Findings: []api.NodeFinding{{Node: "host3", Check: "reachable", Level: api.Bad, Detail: "the leader does not reach 192.0.2.3:2377", Remedy: "see that the node is up"}},
 	}
 	for _, f := range testFindings()[1:] {
 		d.Findings = append(d.Findings, api.NodeFinding{Node: "host2", Finding: f})

@@ -43,6 +43,10 @@ func JobRows(jobs []jobspec.Job, now time.Time) []JobRow {
 			r.Schedule = "after " + strings.Join(after, ", ")
 			r.TimeZone = ""
 		}
+		if j.Policy.IsManual() {
+			r.Status = "manual"
+			r.TimeZone = ""
+		}
 		if j.Paused {
 			r.Status = "paused"
 		}

@@ -8,14 +8,14 @@ import (
 
 	"github.com/distribution/reference"
 
-	"shoal/api/specdiff"
 	"shoal/api/stackspec"
+	"shoal/core/specdiff"
 )
 
 // Touches reports whether a deploy changes anything of a stack. One that a stock
 // client has made gets its first revision even if nothing differs.
 func Touches(p stackspec.Plan) bool {
-	return slices.ContainsFunc(p.Actions, func(a stackspec.Action) bool { return a.Action != stackspec.Keep })
+	return len(p.Snapshots) > 0 || slices.ContainsFunc(p.Actions, func(a stackspec.Action) bool { return a.Action != stackspec.Keep })
 }
 
 // WritePlan prints what a deploy would do: each object that it touches, and

@@ -8,9 +8,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
-	"shoal/api/converge"
 	"shoal/api/jobspec"
 	"shoal/api/runspec"
+	"shoal/core/converge"
 )
 
 // ExtendedServiceRows is ServiceRows with the ports that are published on one address, and with the schedules of jobs.

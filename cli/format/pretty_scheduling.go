@@ -6,17 +6,12 @@ import (
 
 	"shoal/api"
 	"shoal/api/schedspec"
-	"shoal/cli/internal/extension"
+	"shoal/cli/load/extension"
 )
 
 // PrettySettings prints the settings whose declaration has a title.
 func PrettySettings(w io.Writer, s api.Settings) {
 	extension.Print(w, extension.Settings(&s, extension.Scope{}))
-}
-
-// PrettyScheduling prints a scheduling policy, which may be nil.
-func PrettyScheduling(w io.Writer, p *schedspec.Policy) {
-	PrettySettings(w, api.Settings{Scheduling: p})
 }
 
 // PrettyTaints prints the taints of a node.

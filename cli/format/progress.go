@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"shoal/internal/text/plain"
 )
 
 // Bar is one task on its way.
@@ -106,7 +108,7 @@ func KeepOutput(display Progress) {
 // lines leaves out bars that the terminal has no room for: what scrolled away
 // cannot be redrawn.
 func (f Frame) lines(width, height int) []string {
-	lines := []string{Ellipsis(f.Header, width-1)}
+	lines := []string{plain.Cut(f.Header, width-1)}
 	bars := f.Bars
 	if room := max(height-4, 0); len(bars) > room {
 		bars = bars[:room]
@@ -116,10 +118,10 @@ func (f Frame) lines(width, height int) []string {
 		nameWidth = max(nameWidth, len(b.Name))
 	}
 	for _, b := range bars {
-		lines = append(lines, Ellipsis(b.line(nameWidth, width), width-1))
+		lines = append(lines, plain.Cut(b.line(nameWidth, width), width-1))
 	}
 	if f.Footer != "" {
-		lines = append(lines, Ellipsis(f.Footer, width-1))
+		lines = append(lines, plain.Cut(f.Footer, width-1))
 	}
 	return lines
 }

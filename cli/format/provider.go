@@ -32,7 +32,7 @@ func Providers() Table {
 func ProviderRows(providers []access.Provider, omitsRules bool) (rows []ProviderRow) {
 	for _, p := range providers {
 		row := ProviderRow{Name: p.Name, Type: string(p.Type), Issuer: p.Issuer, ClientID: p.ClientID, CAHash: p.CAHash}
-		row.Match = string(cmp.Or(p.Match, access.MatchFirst))
+		row.Match = string(cmp.Or(p.Match, "unset"))
 		if omitsRules || len(p.Rules) == 0 {
 			rows = append(rows, row)
 			continue

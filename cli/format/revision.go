@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"shoal/api"
-	"shoal/api/specdiff"
 	"shoal/api/stackspec"
+	"shoal/core/specdiff"
 )
 
 // RevisionRow is a line of `service history`.
@@ -94,8 +94,8 @@ func revisionLines(from, to api.Revision) []specdiff.Line {
 	if from.Routes == nil || to.Routes == nil {
 		return lines
 	}
-	before := stackspec.Service{Settings: api.Settings{Routes: from.Routes}}
-	after := stackspec.Service{Settings: api.Settings{Routes: to.Routes}}
+	before := stackspec.Service{Routes: from.Routes}
+	after := stackspec.Service{Routes: to.Routes}
 	return append(lines, specdiff.ServiceLines(before, after)...)
 }
 

@@ -8,10 +8,11 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/ingress"
 )
 
-func history(now time.Time) History {
+func history(now time.Time) api.Revisions {
 	spec := func(image string, env ...string) swarm.ServiceSpec {
 		s := swarm.ServiceSpec{TaskTemplate: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Image: image, Env: env}}}
 		s.Name, s.Mode.Replicated = "web", &swarm.ReplicatedService{Replicas: new(uint64(3))}
@@ -21,7 +22,7 @@ func history(now time.Time) History {
 	ported.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{Protocol: "tcp", TargetPort: 80, PublishedPort: 8080}}}
 	ported.UpdateConfig = &swarm.UpdateConfig{Parallelism: 2}
 	ported.TaskTemplate.Resources = &swarm.ResourceRequirements{Limits: &swarm.Limit{MemoryBytes: 64 << 20}}
-	return History{Name: "web", Revisions: []Revision{
+	return api.Revisions{Name: "web", Revisions: []api.Revision{
 		{Number: 4, CreatedAt: now.Add(-time.Minute), Current: true, RollbackTo: 1, Tasks: 1, Spec: spec("nginx:1", "A=1", "B=2")},
 		{Number: 3, CreatedAt: now.Add(-time.Hour), Previous: true, Tasks: 2, Spec: ported},
 		{Number: 2, CreatedAt: now.Add(-2 * time.Hour), Spec: spec("nginx:2", "A=1", "B=2")},
@@ -53,7 +54,7 @@ func TestDiff(t *testing.T) {
 }
 
 func TestHistoryShowsChangesOfRoutes(t *testing.T) {
-	h := History{Revisions: []Revision{
+	h := api.Revisions{Revisions: []api.Revision{
 		{Number: 3, Routes: []ingress.Route{}},
 		{Number: 2, Routes: []ingress.Route{{Host: "a.test", Port: 80}}},
 		{Number: 1}, // its routes are unknown

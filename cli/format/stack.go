@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"shoal/api/specdiff"
 	"shoal/api/stackspec"
-	"shoal/internal/author"
-	"shoal/internal/plain"
+	"shoal/core/specdiff"
+	"shoal/internal/text/author"
+	"shoal/internal/text/plain"
 )
 
 // StackRow is a line of `stack ls`. Docker's has Name and Services.
@@ -98,11 +98,7 @@ func StackRevisionRows(revisions []stackspec.Revision, now time.Time) []StackRev
 			notes = append(notes, fmt.Sprintf("rollback to %d", r.RollbackTo))
 		}
 		row.Note = strings.Join(notes, ", ")
-		changes := r.Changes
-		if len(changes) == 0 && i+1 < len(revisions) { // older managers send none
-			changes = specdiff.Summary(revisions[i+1].Spec, r.Spec)
-		}
-		row.Changed = changedParts(changes)
+		row.Changed = changedParts(r.Changes)
 		row.Commit = plain.Line(r.Commit.Short(), 0)
 		row.Subject = plain.Line(r.Commit.Subject, 0)
 		row.Status = revisionStatus(r)
@@ -134,7 +130,7 @@ func describeRevision(r stackspec.Revision, row StackRevisionRow) string {
 	if r.RollbackTo != 0 {
 		return strings.TrimSuffix(fmt.Sprintf("rollback to %d: %s", r.RollbackTo, cmp.Or(message, row.Subject)), ": ")
 	}
-	return cmp.Or(message, row.Subject, row.Images, row.Changed)
+	return cmp.Or(message, row.Subject, plain.Line(r.Chart, 0), row.Images, row.Changed)
 }
 
 // changedParts names the first objects in the changes of a revision.

@@ -105,7 +105,6 @@ func TestStackHistoryNamesWhatTheDeployChanged(t *testing.T) {
 	for want, changes := range map[string][]string{
 		"shop_db":           {"service shop_db: variable A, variable B"},
 		"a, b, key, 6 more": {"services a, b: new build", "secret key: added", "config c: changed", "and 5 more"},
-		"shop_cache, shop_mail, shop_web, 3 more": nil, // from an older manager
 	} {
 		rows := StackRevisionRows([]stackspec.Revision{{Number: 2, Spec: spec, Changes: changes}, {Number: 1, Spec: old}}, time.Now())
 		if rows[0].Changed != want {

@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/runspec"
+	"shoal/internal/text/plain"
 )
 
 // TaskRow is a line of `service ps` and `node ps`.
@@ -91,7 +92,7 @@ func (v TaskView) row(t swarm.Task) TaskRow {
 	}
 	text := t.Status.Err
 	if v.Trunc {
-		r.ID, r.Image, text = TruncateID(r.ID), Image(r.Image), Ellipsis(text, errWidth)
+		r.ID, r.Image, text = TruncateID(r.ID), Image(r.Image), plain.Cut(text, errWidth)
 	}
 	r.Error = Quote(text)
 	var published []string

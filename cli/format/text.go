@@ -7,8 +7,8 @@ import (
 
 	"github.com/docker/go-units"
 
-	"shoal/api/specdiff"
-	"shoal/internal/natural"
+	"shoal/core/specdiff"
+	"shoal/internal/text/natural"
 )
 
 // TruncateID is the first 12 characters.
@@ -18,15 +18,6 @@ func TruncateID(id string) string {
 		return id[:short]
 	}
 	return id
-}
-
-// Ellipsis cuts s to width characters, the last of them "…".
-func Ellipsis(s string, width int) string {
-	r := []rune(s)
-	if len(r) <= width || width < 1 {
-		return s
-	}
-	return string(r[:width-1]) + "…"
 }
 
 // Title is Docker's way to print a state: "running" as "Running".

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"shoal/api"
-	"shoal/internal/plain"
+	"shoal/internal/text/plain"
 )
 
 // WriteWhy prints w for people.

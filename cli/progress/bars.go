@@ -7,9 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/api/converge"
 	"shoal/cli/format"
-	"shoal/internal/taskstate"
+	"shoal/core/converge"
+	"shoal/core/taskstate"
+	"shoal/internal/text/plain"
 )
 
 // MaxBars limits the display: above it only the sums are shown, as Docker does.
@@ -92,5 +93,5 @@ func barLength(s taskstate.State) int {
 // shorten keeps an error on one line of a narrow terminal.
 func shorten(s string) string {
 	const width = 75
-	return format.Ellipsis(strings.Join(strings.Fields(s), " "), width)
+	return plain.Cut(strings.Join(strings.Fields(s), " "), width)
 }

@@ -2,6 +2,7 @@ package progress
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -10,7 +11,7 @@ import (
 
 	"shoal/api/client"
 	"shoal/cli/format"
-	"shoal/internal/plain"
+	"shoal/internal/text/plain"
 )
 
 // causeTimeout is longer than a manager waits for the task's node.
@@ -21,7 +22,10 @@ func printCause(ctx context.Context, w io.Writer, api *client.Client, service *s
 	ctx, cancel := context.WithTimeout(ctx, causeTimeout)
 	defer cancel()
 	cause, err := api.ServiceFailure(ctx, service.ID, changedAt(service))
-	if err != nil || cause.TaskID == "" { // an older manager lacks the route, and the caller reports the failure anyway
+	if err != nil && !errors.Is(err, context.Canceled) {
+		fmt.Fprintf(w, "Cannot read the output of the failed task: %v\n", err)
+	}
+	if cause.TaskID == "" {
 		return
 	}
 	if cause.Logs != "" {

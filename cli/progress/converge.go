@@ -10,19 +10,19 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
-	"shoal/api/converge"
 	"shoal/api/overview"
 	"shoal/api/rollout"
 	"shoal/cli/format"
-	"shoal/internal/plain"
-	"shoal/internal/taskstate"
+	"shoal/core/converge"
+	"shoal/core/taskstate"
+	"shoal/internal/text/plain"
 )
 
 // sight is what was seen of a service at one moment.
 type sight struct {
 	service  swarm.Service
 	rollout  *rollout.Status // while it is pending, there is a summary instead of tasks
-	verdict  *api.Verdict    // nil: managers have none, as for scaling or below feature level 5
+	verdict  *api.Verdict    // nil: managers have none, as for scaling
 	summary  overview.Service
 	tasks    []api.Task // up to date with the spec
 	outdated []api.Task // still running an older spec; listed only when they matter

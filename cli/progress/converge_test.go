@@ -14,9 +14,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
-	"shoal/api/converge"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/core/converge"
 )
 
 func replicated(n uint64) swarm.Service {
@@ -26,7 +26,7 @@ func replicated(n uint64) swarm.Service {
 }
 
 func task(slot int, state, desired swarm.TaskState) api.Task {
-	return api.Task{Task: swarm.Task{Slot: slot, NodeID: "n1", DesiredState: desired, Status: swarm.TaskStatus{State: state}}}
+	return api.Task{Slot: slot, NodeID: "n1", DesiredState: desired, Status: swarm.TaskStatus{State: state}}
 }
 
 func runningTasks(n int) []api.Task {
@@ -73,7 +73,7 @@ func TestStepCountsPlaces(t *testing.T) {
 	global := swarm.Service{ID: "g"}
 	global.Spec.Mode.Global = &swarm.GlobalService{}
 	on := func(node string, state swarm.TaskState) api.Task {
-		return api.Task{Task: swarm.Task{NodeID: node, DesiredState: "running", Status: swarm.TaskStatus{State: state}}}
+		return api.Task{NodeID: node, DesiredState: "running", Status: swarm.TaskStatus{State: state}}
 	}
 	tests := []struct {
 		name   string
@@ -166,7 +166,7 @@ func TestStepEndsWithTheJob(t *testing.T) {
 	s := swarm.Service{JobStatus: &swarm.JobStatus{JobIteration: swarm.Version{Index: 7}}}
 	s.Spec.Mode.ReplicatedJob = &swarm.ReplicatedJob{TotalCompletions: &n, MaxConcurrent: &n}
 	done := func(slot int, iteration uint64) api.Task {
-		return api.Task{Task: swarm.Task{Slot: slot, JobIteration: &swarm.Version{Index: iteration}, Status: swarm.TaskStatus{State: "complete"}}}
+		return api.Task{Slot: slot, JobIteration: &swarm.Version{Index: iteration}, Status: swarm.TaskStatus{State: "complete"}}
 	}
 	c := convergence{}
 	if o := c.step(sight{service: s, tasks: []api.Task{done(0, 7), done(1, 6)}}, time.Now()); o.Done || o.Frame.Header != "job progress: 1 out of 2 complete, 0 active" {

@@ -3,31 +3,25 @@ package progress
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
 	"shoal/api/client"
-	"shoal/api/converge"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/internal/taskstate"
+	"shoal/core/converge"
+	"shoal/core/taskstate"
 )
-
-// portReportTime is how long nodes get to report that the port of a new route is closed. It matters
-// below feature level 4, where a task does not confirm that the port is open.
-const portReportTime = 2 * time.Second
 
 // WaitForRoutes waits until the running tasks of a service accept connections on the ports of its routes.
 // Unlike Wait, it ignores other tasks and the result of the last update.
 func WaitForRoutes(ctx context.Context, s *command.Shell, api *client.Client, w WaitFlags, ref string) error {
-	began := time.Now()
 	options := swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("service", ref), filters.Arg("desired-state", "running"))}
 	look := func(ctx context.Context) (Outcome, error) {
 		tasks, err := api.ListTasks(ctx, options)
-		if err != nil || time.Since(began) < portReportTime {
+		if err != nil {
 			return Outcome{}, err
 		}
 		return routeOutcome(ref, tasks), nil

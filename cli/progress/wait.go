@@ -19,11 +19,10 @@ import (
 	"shoal/api"
 	"shoal/api/autoscale"
 	"shoal/api/client"
-	"shoal/api/converge"
 	"shoal/api/overview"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/cli/internal/served"
+	"shoal/core/converge"
 )
 
 const (
@@ -64,7 +63,7 @@ func Wait(ctx context.Context, s *command.Shell, api *client.Client, w WaitFlags
 		printCause(ctx, s.Err, api, source.first)
 	}
 	if err == nil && source.first != nil && !w.Scaling {
-		s.Warn(served.VerdictWarnings(source.first.Spec.Name, source.verdict, source.first.UpdatedAt))
+		s.Warn(VerdictWarnings(source.first.Spec.Name, source.verdict, source.first.UpdatedAt))
 	}
 	warnOfTasks(s, source.tasks)
 	return err

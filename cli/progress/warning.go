@@ -11,7 +11,7 @@ import (
 	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
-	"shoal/internal/plain"
+	"shoal/internal/text/plain"
 )
 
 // WarnOfStack prints what nodes have found wrong with the tasks of a stack that has converged.

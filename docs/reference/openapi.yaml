@@ -352,6 +352,26 @@ components:
           nullable: true
           type: array
       type: object
+    access.Rights:
+      properties:
+        Also:
+          items:
+            $ref: '#/components/schemas/access.Scope'
+          nullable: true
+          type: array
+        Grants:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Role:
+          type: string
+        Stacks:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
     access.Rule:
       properties:
         Also:
@@ -842,37 +862,6 @@ components:
     api.OneOffHeartbeat:
       properties:
         Start:
-          type: string
-      type: object
-    api.OneOffRequest:
-      properties:
-        Args:
-          items:
-            type: string
-          nullable: true
-          type: array
-        Dir:
-          type: string
-        Entrypoint:
-          items:
-            type: string
-          nullable: true
-          type: array
-        Env:
-          items:
-            type: string
-          nullable: true
-          type: array
-        OmitVolumesInUse:
-          type: boolean
-        Replica:
-          format: int64
-          type: integer
-        Stdin:
-          type: boolean
-        TTY:
-          type: boolean
-        User:
           type: string
       type: object
     api.Pair:
@@ -3456,6 +3445,8 @@ components:
           type: string
         Verdict:
           $ref: '#/components/schemas/api.Verdict'
+        WaitsForData:
+          type: boolean
       type: object
     overview.Task:
       properties:
@@ -4351,12 +4342,26 @@ components:
           type: boolean
         Atomic:
           type: boolean
+        BaseRevision:
+          format: int64
+          type: integer
         Commit:
           $ref: '#/components/schemas/stackspec.Commit'
+        FromStoredFiles:
+          type: boolean
+        Inputs:
+          $ref: '#/components/schemas/stackspec.Inputs'
+        KeepServices:
+          type: boolean
         Message:
           type: string
         Plan:
           type: boolean
+        ProjectPaths:
+          items:
+            $ref: '#/components/schemas/stackspec.ProjectPath'
+          nullable: true
+          type: array
         Prune:
           type: boolean
         RerunJobs:
@@ -4365,6 +4370,11 @@ components:
           type: boolean
         Rollback:
           type: boolean
+        RunOnce:
+          items:
+            type: string
+          nullable: true
+          type: array
         SkipJobs:
           type: boolean
         Spec:
@@ -4373,6 +4383,11 @@ components:
           description: Nanoseconds.
           format: int64
           type: integer
+        Unchanged:
+          items:
+            type: string
+          nullable: true
+          type: array
       type: object
     stackspec.ImageOffer:
       properties:
@@ -4396,6 +4411,131 @@ components:
           format: int64
           type: integer
       type: object
+    stackspec.InputFile:
+      properties:
+        Data:
+          format: byte
+          nullable: true
+          type: string
+        Name:
+          type: string
+      type: object
+    stackspec.InputMount:
+      properties:
+        Archive:
+          type: string
+        Exists:
+          type: boolean
+        IsDirectory:
+          type: boolean
+        IsEmpty:
+          type: boolean
+        Source:
+          type: string
+      type: object
+    stackspec.InputValue:
+      properties:
+        Digest:
+          type: string
+        File:
+          type: string
+        Name:
+          type: string
+      type: object
+    stackspec.Inputs:
+      properties:
+        Checkouts:
+          items:
+            type: string
+          nullable: true
+          type: array
+        ComposeFiles:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Dir:
+          type: string
+        EnvFiles:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Files:
+          items:
+            $ref: '#/components/schemas/stackspec.InputFile'
+          nullable: true
+          type: array
+        Mounts:
+          items:
+            $ref: '#/components/schemas/stackspec.InputMount'
+          nullable: true
+          type: array
+        NeedsCheckout:
+          type: boolean
+        Profiles:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Rights:
+          $ref: '#/components/schemas/access.Rights'
+        Services:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Subdirectory:
+          type: string
+        Trusted:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Values:
+          items:
+            $ref: '#/components/schemas/stackspec.InputValue'
+          nullable: true
+          type: array
+        Variables:
+          items:
+            $ref: '#/components/schemas/stackspec.Variable'
+          nullable: true
+          type: array
+      type: object
+    stackspec.OneOffRequest:
+      properties:
+        Args:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Dir:
+          type: string
+        Entrypoint:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Env:
+          items:
+            type: string
+          nullable: true
+          type: array
+        OmitVolumesInUse:
+          type: boolean
+        Replica:
+          format: int64
+          type: integer
+        Stdin:
+          type: boolean
+        TTY:
+          type: boolean
+        Undeployed:
+          $ref: '#/components/schemas/stackspec.Undeployed'
+        User:
+          type: string
+      type: object
     stackspec.Plan:
       properties:
         Actions:
@@ -4417,6 +4557,11 @@ components:
           format: int64
           type: integer
         SkippedJobs:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Snapshots:
           items:
             type: string
           nullable: true
@@ -4457,6 +4602,19 @@ components:
           type: boolean
         Verdict:
           $ref: '#/components/schemas/api.Verdict'
+        WaitsForData:
+          type: boolean
+      type: object
+    stackspec.ProjectPath:
+      properties:
+        HasFiles:
+          type: boolean
+        OnNode:
+          type: boolean
+        Relative:
+          type: string
+        Source:
+          type: string
       type: object
     stackspec.Revision:
       properties:
@@ -4467,6 +4625,8 @@ components:
             type: string
           nullable: true
           type: array
+        Chart:
+          type: string
         Commit:
           $ref: '#/components/schemas/stackspec.Commit'
         CreatedAt:
@@ -4533,6 +4693,11 @@ components:
       properties:
         Author:
           type: string
+        Checkouts:
+          items:
+            type: string
+          nullable: true
+          type: array
         Commit:
           $ref: '#/components/schemas/stackspec.Commit'
         Configs:
@@ -4561,6 +4726,8 @@ components:
           type: array
         Phase:
           type: string
+        Removal:
+          type: string
         Revision:
           format: int64
           type: integer
@@ -4583,6 +4750,28 @@ components:
           nullable: true
           type: array
       type: object
+    stackspec.StoredInputs:
+      properties:
+        Commit:
+          $ref: '#/components/schemas/stackspec.Commit'
+        Drifted:
+          items:
+            type: string
+          nullable: true
+          type: array
+        HasSource:
+          type: boolean
+        Inputs:
+          $ref: '#/components/schemas/stackspec.Inputs'
+        Revision:
+          format: int64
+          type: integer
+        Running:
+          items:
+            $ref: '#/components/schemas/swarm.ServiceSpec'
+          nullable: true
+          type: array
+      type: object
     stackspec.TaskLogs:
       properties:
         Service:
@@ -4592,11 +4781,44 @@ components:
         Text:
           type: string
       type: object
+    stackspec.Undeployed:
+      properties:
+        ProjectPaths:
+          items:
+            $ref: '#/components/schemas/stackspec.ProjectPath'
+          nullable: true
+          type: array
+        Spec:
+          $ref: '#/components/schemas/stackspec.Spec'
+        Stack:
+          type: string
+      type: object
     stackspec.UploadedImage:
       properties:
         ID:
           type: string
         Name:
+          type: string
+      type: object
+    stackspec.Variable:
+      properties:
+        File:
+          type: string
+        Former:
+          items:
+            type: string
+          nullable: true
+          type: array
+        InFile:
+          type: string
+        Name:
+          type: string
+        Origin:
+          type: string
+        UpdatedAt:
+          format: date-time
+          type: string
+        Value:
           type: string
       type: object
     stackspec.Volume:
@@ -5718,6 +5940,13 @@ components:
           description: Nanoseconds.
           format: int64
           type: integer
+      type: object
+    volumespec.AnonymousData:
+      properties:
+        Directory:
+          type: string
+        Target:
+          type: string
       type: object
     volumespec.AttachmentStatus:
       properties:
@@ -8392,6 +8621,40 @@ paths:
         - client
         - manager
       x-verb: update
+  /shoal/v1/nodes/{id}/containers/{container}/anonymous-data:
+    get:
+      operationId: NodeListAnonymousData
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: container
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/volumespec.AnonymousData'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the anonymous volumes in which a container has data
+      tags:
+        - nodes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
   /shoal/v1/nodes/{id}/down-after:
     post:
       operationId: NodeSetDownAfter
@@ -10070,7 +10333,7 @@ paths:
         content:
           application/json:
             schema:
-              $ref: '#/components/schemas/api.OneOffRequest'
+              $ref: '#/components/schemas/stackspec.OneOffRequest'
         required: true
       responses:
         "200":
@@ -10238,6 +10501,34 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/stacks/{name}/inputs:
+    get:
+      operationId: StackInputs
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/stackspec.StoredInputs'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Read the files and variables that a stack was deployed from
+      tags:
+        - stackinputs
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: get
   /shoal/v1/stacks/{name}/missing-images:
     get:
       operationId: StackListMissingImages
@@ -10361,6 +10652,12 @@ paths:
           name: rerun-jobs
           schema:
             type: boolean
+        - description: Stop the services, and restore the snapshots that have the
+            data of that revision.
+          in: query
+          name: with-data
+          schema:
+            type: boolean
         - description: Recorded in the history.
           in: query
           name: message
@@ -10444,6 +10741,38 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/stacks/{name}/variables:
+    get:
+      operationId: StackVariables
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/stackspec.Variable'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the variables of a stack, without their values
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: get
   /shoal/v1/stacks/{name}/volumes:
     get:
       operationId: StackVolumes

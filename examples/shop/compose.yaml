@@ -45,4 +45,4 @@ volumes:
   uploads:
 
 secrets:
-  db_password: {x-generate: true}
+  db_password: {x-generate: true, environment: DB_PASSWORD}

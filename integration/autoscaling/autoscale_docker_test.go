@@ -24,7 +24,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/load"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // scaled is the autoscaler of one service, seen through one host.

@@ -21,8 +21,8 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/pki"
-	"shoal/internal/tiertest"
+	"shoal/internal/net/pki"
+	"shoal/internal/test/tiertest"
 )
 
 // cluster is three managers on hosts without engines.

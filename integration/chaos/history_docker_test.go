@@ -14,7 +14,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/historytest"
+	"shoal/internal/test/historytest"
 )
 
 // fault breaks something for a while and mends it.

@@ -16,9 +16,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/manager/api"
 )
 
 // writers create configs until they are stopped. One whose answer is lost sends

@@ -14,7 +14,7 @@ import (
 	"shoal/api/appspec"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // appUser runs "shoal app" on a host, with a home directory that is also Docker's.
@@ -68,7 +68,7 @@ func rollbackWithData(t *testing.T, s *harness.Site) {
 	const write = " >record && shoal cp record ledger_store.1:/data/record"
 	user.Expect(t, "shoal app install ledger"+chart, 0)
 	user.Expect(t, "echo before"+write, 0)
-	user.Expect(t, "shoal app upgrade ledger"+chart+" --set version=2 --snapshot", 0)
+	user.Expect(t, "shoal app upgrade ledger"+chart+" --set version=2", 0)
 	user.Expect(t, "echo after"+write, 0)
 	user.Expect(t, "shoal app rollback ledger 1 --with-data", 0)
 	user.Expect(t, "shoal exec ledger_store.1 /bin/web cat /data/record", 0, "before")
@@ -85,7 +85,7 @@ type interruptedUpgrade struct {
 	want  appspec.Status
 }
 
-// TestAppUpgradeSurvivesClientAndLeader kills both at ten points of good and failing upgrades.
+// TestAppUpgradeSurvivesClientAndLeader kills both at nine points of good and failing upgrades.
 func TestAppUpgradeSurvivesClientAndLeader(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
@@ -99,7 +99,6 @@ func TestAppUpgradeSurvivesClientAndLeader(t *testing.T) {
 	version := "1"
 	for i, c := range []interruptedUpgrade{
 		{"request stored", "", -1, appspec.Deployed},
-		{"snapshot", "--snapshot", 0, appspec.Deployed},
 		{"pre-upgrade hook", "", 0, appspec.Deployed},
 		{"deploy", "", 1, appspec.Deployed},
 		{"post-upgrade hook", "", 2, appspec.Deployed},

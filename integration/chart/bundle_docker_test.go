@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 const bundledTemplate = `services:

@@ -105,7 +105,22 @@ func singleWriter(t *testing.T, s *harness.Site) {
 	user.Expect(t, deploy, 0)
 	user.Expect(t, "echo 'set fruit pear' >dump; shoal run -i sole_db redis-cli -h db <dump", 0, "OK", "in place of volume sole_data")
 	user.Expect(t, "shoal run sole_db touch /data/file", 1, "Read-only file system")
-	user.Expect(t, "sed -i 's/^  db:/  store:/' sole.yaml; "+deploy, 1, "sole.yaml:2", "of service sole_db", "--prune")
-	user.Expect(t, deploy+" --prune", 0)
+	user.Expect(t, "sed -i 's/^  db:/  store:/' sole.yaml; "+deploy+" --prune=false", 1, "sole.yaml:2", "beside service sole_db", "--prune")
+	user.Expect(t, deploy, 0)
 	user.Expect(t, "shoal exec sole_store redis-cli get fruit", 0, "pear")
+}
+
+// failedConversion updates a database to a version that never serves, so the rollback restores its snapshot.
+func failedConversion(t *testing.T, s *harness.Site) {
+	user := newKubeUser(t, s)
+	for _, h := range s.Hosts() {
+		// Like the official image, these expose the port that makes them a database.
+		const script = `for v in 1 2; do printf 'FROM lab/redis:debian\nEXPOSE 6379' | DOCKER_BUILDKIT=0 docker -H unix://%s build -q -t converting:$v -; done`
+		harness.OnHost(t, h, script, h.DockerSocket())
+	}
+	const deploy = "; shoal stack deploy --resolve-image never -c convert.yaml convert"
+	user.Expect(t, "export IMAGE=converting:1 VERSION=1"+deploy, 0)
+	user.Expect(t, "export IMAGE=converting:2 VERSION=2"+deploy, 1, "the data was restored from snapshot before-", "was rolled back")
+	user.Expect(t, `test "$(shoal exec convert_db cat /data/format)" = '1;1;'`, 0)
+	user.Expect(t, "shoal volume ls --trash", 0, "convert_data")
 }

@@ -18,6 +18,7 @@ func TestCharts(t *testing.T) {
 		"Exporter":         exporter,
 		"Hooks":            releases,
 		"RollbackWithData": rollbackWithData,
+		"FailedConversion": failedConversion,
 		"Manifests":        manifests,
 		"KubernetesChart":  kubernetesChart,
 		"HelmLifecycle":    helmLifecycle,

@@ -15,7 +15,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // shopGreeting has the syntax of compose variables and of both kinds of templates.
@@ -164,18 +164,17 @@ func (s *shopApp) upgrade(t *testing.T) {
 }
 
 func (s *shopApp) rollBackData(t *testing.T) {
-	const restore = "rollback shop 2 --with-data"
+	const restore = "rollback --with-data shop"
 	failure := []string{`column "no_such_column" does not exist`, "connected with (hidden)", "shoal app " + restore}
 	s.run(t, "diff shop "+s.chart+" -f bad.yaml --set postgres.database=other", 0, "config shop_migration", "+ Data: DELETE FROM products;", "update    hook shop_migrate")
-	s.run(t, "upgrade shop "+s.chart+" -f bad.yaml --snapshot", 1, append(failure, "rolled back to revision 2")...)
+	s.run(t, "upgrade shop "+s.chart+" -f bad.yaml", 1, append(failure, "rolled back to revision 3")...)
 	s.run(t, "status shop", 0, failure...)
-	s.run(t, "history shop", 0, "release-2-")
+	s.run(t, "history shop", 0, "before-")
 	if left := s.sql(t, "SELECT count(*) FROM articles"); left != "0" {
 		t.Fatalf("the migration left %s rows", left)
 	}
 	s.run(t, "test shop --filter name=test-database", 1, `relation "products" does not exist`)
-	s.redis(t, "set cart written-after-the-snapshot")
-	s.run(t, restore+" --dry-run", 0, "Volumes to restore: shop_postgres-data, shop_redis-data")
+	s.run(t, restore+" --dry-run", 0, "Volumes to restore: shop_postgres-data\n")
 	s.run(t, restore, 0)
 	s.checkData(t)
 	s.run(t, "test shop --logs", 0, "1000 products")

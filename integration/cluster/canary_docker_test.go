@@ -18,7 +18,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // A node that never ran a task with a secret does not have it in the memory of its
@@ -34,7 +34,7 @@ func TestCanariesInMemory(t *testing.T) {
 	secrets := harness.Setting(t, "SHOAL_ROUNDS", 200)
 	for i := range secrets {
 		name := fmt.Sprint("canary-", i)
-		made, err := s.API[manager].SecretCreate(t.Context(), swarm.SecretSpec{Annotations: swarm.Annotations{Name: name}, Data: []byte(canary + name)})
+		made, err := s.API[manager].SecretCreate(t.Context(), swarm.SecretSpec{Name: name, Data: []byte(canary + name)})
 		harness.Must(t, err)
 		web.TaskTemplate.ContainerSpec.Secrets = append(web.TaskTemplate.ContainerSpec.Secrets, &swarm.SecretReference{
 			SecretID: made.ID, SecretName: name, File: &swarm.SecretReferenceFileTarget{Name: name, UID: "0", GID: "0", Mode: 0o400},

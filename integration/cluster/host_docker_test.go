@@ -14,8 +14,8 @@ import (
 	"shoal/api/runspec"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/hostinfo"
-	"shoal/internal/tiertest"
+	"shoal/internal/host/hostinfo"
+	"shoal/internal/test/tiertest"
 )
 
 // TestHostCare covers what keeps hosts running unattended, on three managers. The engine of h3 limits logs itself.

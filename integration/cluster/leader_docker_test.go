@@ -9,7 +9,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 func restartWithSlowElections(t *testing.T, hosts ...*lab.Host) {

@@ -13,7 +13,7 @@ import (
 	"shoal/api/notify"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 func TestFailuresAreKeptAndReported(t *testing.T) {

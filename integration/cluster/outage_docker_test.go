@@ -12,7 +12,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // outageSite has one manager, and a worker with live-restore that runs services which can run nowhere else.

@@ -13,7 +13,7 @@ import (
 
 	"shoal/cli"
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestExamples types the examples of --help, all of them, on hosts that have an

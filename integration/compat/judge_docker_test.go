@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestOtherClientsAnswerAsWithSwarm runs one program for each client on both

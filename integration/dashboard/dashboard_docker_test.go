@@ -30,8 +30,9 @@ type scenario struct {
 	*browser
 	cluster       *cluster
 	t             *testing.T
-	manager       *lab.Host // serves the dashboard
-	admin, viewer string    // tokens
+	manager       *lab.Host    // serves the dashboard
+	admin, viewer string       // tokens
+	checkout      harness.User // has the files of the stack shop
 }
 
 func TestDashboard(t *testing.T) {

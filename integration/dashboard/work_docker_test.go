@@ -22,7 +22,7 @@ services:
   web:
     image: localhost/busybox:1
     command: [sh, -c, 'trap exit TERM; echo web says $$GREETING; echo $$GREETING >/tmp/index.html; httpd -f -h /tmp & wait']
-    environment: {GREETING: hello, DB_PASSWORD: hunter2}
+    environment: {GREETING: "${GREETING:-hello}", DB_PASSWORD: hunter2}
     volumes: ["./site.conf:/site.conf:ro"]
     x-route: {host: shop.test, port: 80, tls: "off"}
     deploy: &quick {update_config: {monitor: 100ms}, rollback_config: {monitor: 100ms}}
@@ -73,8 +73,8 @@ func (s *scenario) readCompose() {
 		harness.EngineDocker(s.t, h, "tag", image, localImage+":1")
 		harness.EngineDocker(s.t, h, "tag", image, localImage+":2")
 	}
-	admin := harness.User{Host: s.manager, Dir: s.t.TempDir()}
-	admin.Expect(s.t, shopFiles+"shoal deploy shop && echo two >site.conf && sed -i s/hunter2/hunter3/ compose.yaml && shoal deploy shop", 0)
+	s.checkout = harness.User{Host: s.manager, Dir: s.t.TempDir()}
+	s.checkout.Expect(s.t, shopFiles+"shoal deploy shop && echo two >site.conf && sed -i s/hunter2/hunter3/ compose.yaml && shoal deploy shop", 0)
 	s.open("/stacks/shop/definition")
 	shown := s.awaitText(".definition", `(?s)services:.*  web:.*GREETING: hello`)
 	s.checkLayout("definition")
@@ -92,20 +92,32 @@ func (s *scenario) editService() {
 	s.awaitText("#addresses a", "http://shop.test")
 	s.click("#heading button", "Edit")
 	s.awaitText("#edit .preview", "GREETING=hello")
-	s.fillField("image", localImage+":2")
 	s.fillField("set", "GREETING")
 	s.submit("Show plan", "must be NAME=VALUE")
+	s.fillField("set", "DB_PASSWORD=hunter4")
+	s.submit("Show plan", "compose file has the value of DB_PASSWORD")
 	s.fillField("set", "GREETING=good day")
-	s.awaitText("#edit .command code", "^shoal service update shop_web --image localhost/busybox:2 --env-add 'GREETING=good day' --update-failure-action=rollback$")
-	s.submit("Show plan", "(?s)busybox:1.*busybox:2.*GREETING: hello.*GREETING: good day")
-	s.checkLayout("edit")
+	s.awaitText("#edit .command code", "^shoal env set shop GREETING$")
+	s.submit("Show plan", `Recreate service shop_web: environment\.GREETING\.\s*$`)
+	s.checkLayout("edit-variables")
 	s.awaitShop("hello")
-	s.submit("Apply", "Updating shop_web")
+	s.submit("Apply", "Deploying revision 3 of shop")
 	s.awaitShop("good day")
 	s.awaitText("#rollout", "completed")
+	s.checkout.Expect(s.t, "shoal deploy shop", 0, "no changes")
+
+	s.click("#heading button", "Edit")
+	s.awaitText("#edit .preview", "GREETING=good day")
+	s.fillField("image", localImage+":2")
+	s.awaitText("#edit .command code", "^shoal service update shop_web --image localhost/busybox:2 --update-failure-action=rollback$")
+	s.submit("Show plan", "(?s)overwrites.*busybox:1.*busybox:2")
+	s.checkLayout("edit")
+	s.submit("Apply", "Updating shop_web")
+	s.awaitText("#live", "busybox:2")
+	s.awaitText("#rollout", "completed")
 	s.open("/stacks/shop")
-	s.click("#open-rollback", "Roll back to revision 2")
-	s.awaitText("#rollback .preview", "(?s)GREETING: good day.*GREETING: hello")
+	s.click("#open-rollback", "Roll back to revision 3")
+	s.awaitText("#rollback .preview", "(?s)busybox:2.*busybox:1")
 	s.checkLayout("rollback")
 }
 
@@ -129,8 +141,8 @@ func (s *scenario) readStackLogs() {
 // lookBack starts at the page of the stack, and reads the logs of the last minute with traffic.
 func (s *scenario) lookBack() {
 	s.open("/stacks/shop?period=hour")
-	s.awaitText("#summary", "(?s)http://shop.test.*Revision 2.*shop_data")
-	s.awaitText("#timeline", "(?s)updated service shop_web.*deployed revision 2 of stack shop")
+	s.awaitText("#summary", "(?s)http://shop.test.*Revision 3.*shop_data")
+	s.awaitText("#timeline", "(?s)updated service shop_web.*deployed revision 3 of stack shop")
 	s.awaitText("#charts .note", "mark deploys")
 	s.awaitText("[data-series=requests] figcaption", `\d/s`)
 	s.checkLayout("stack")
@@ -207,7 +219,7 @@ func (s *scenario) backUpAndRestore() {
 	s.awaitText("#operations tbody tr:first-child", "(?s)^restore.*succeeded")
 	harness.AwaitOutput(s.t, s.manager, "exec shop_db cat /data/rows", "kept")
 	s.open("/")
-	s.awaitText("#application-shop", `(?s)http://shop.test.*Revision 2.*\d\s+(just now|\d+m ago)`)
+	s.awaitText("#application-shop", `(?s)http://shop.test.*Revision 3.*\d\s+(just now|\d+m ago)`)
 	s.checkLayout("overview")
 }
 

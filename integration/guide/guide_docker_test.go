@@ -16,7 +16,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab/debian"
 	"shoal/internal/backoff"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestGuides starts where the tutorial ends, with a fourth host that is not in the cluster.

@@ -23,7 +23,7 @@ import (
 	"shoal/api/notify"
 	"shoal/integration/lab"
 	"shoal/internal/id"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // Webhook receives notifications outside the lab's hosts, and rejects those without a valid signature.

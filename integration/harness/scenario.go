@@ -8,7 +8,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/integration/internal/budget"
+	"shoal/integration/budget"
 )
 
 // Scenario is a test that shares a site with others.

@@ -26,7 +26,7 @@ var InspectSwarm = network.InspectOptions{Scope: "swarm"}
 // Spec is that of a replicated service.
 func Spec(name string, replicas uint64, command ...string) swarm.ServiceSpec {
 	return swarm.ServiceSpec{
-		Annotations:  swarm.Annotations{Name: name},
+		Name:         name,
 		TaskTemplate: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Image: Image, Command: command}},
 		Mode:         swarm.ServiceMode{Replicated: &swarm.ReplicatedService{Replicas: &replicas}},
 	}
@@ -54,7 +54,7 @@ func Pinned(name, host string, on ...types.Dependency) stackspec.Service {
 	s := Spec(name, 1)
 	s.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.hostname==" + host}}
 	s.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Delay: new(time.Duration)}
-	return stackspec.Service{ServiceSpec: s, Settings: types.Settings{DependsOn: on}}
+	return stackspec.Service{ServiceSpec: s, DependsOn: on}
 }
 
 // Create creates a service and returns its ID.

@@ -11,7 +11,7 @@ import (
 	shoalclient "shoal/api/client"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // Image is what every fake engine has, and every engine of a lab.

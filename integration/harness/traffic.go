@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/integration/load"
+	"shoal/internal/test/tiertest"
 )
 
 // HelloFrom is what the sample program says: who answers, and whom it sees.
@@ -43,10 +44,14 @@ func Ask(ctx context.Context, url string) (host, client string, err error) {
 // SteadyLoad is a load for finding requests that get no response.
 //
 // On a machine that cannot keep up, each request takes as long as all that are in flight, until they time out.
-// So only those of a quarter of a second are in flight, and the others are sent late.
+// So only those of a quarter of a second are in flight, and the others are sent late. The full tier runs one
+// package at a time, and sends more, to see all of a stall.
 func SteadyLoad(urls []string, rate float64) load.Config {
 	const minInFlight, maxInFlight = 16, 256
 	inFlight := min(max(int(rate/4), minInFlight), maxInFlight)
+	if tiertest.Full() {
+		inFlight = maxInFlight
+	}
 	return load.Config{URLs: urls, Rate: rate, KeepAlive: 0.5, Timeout: 10 * time.Second, InFlight: inFlight}
 }
 

@@ -16,7 +16,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestDiskSpace runs on two managers with small disks, one for each image store.
@@ -37,6 +37,9 @@ func TestDiskSpace(t *testing.T) {
 		harness.Available(t, s.LoadDebianImages(t.Context(), debian.Redis()))
 		for store, h := range map[string]*lab.Host{"classic": s.Host(1), "containerd": s.Host(2)} {
 			t.Run(store, func(t *testing.T) {
+				if store == "classic" {
+					tiertest.FullOnly(t)
+				}
 				t.Parallel()
 				manyBuilds(t, s, h)
 			})

@@ -17,10 +17,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/api/stackspec"
-	"shoal/cli/build"
+	"shoal/cli/load/build"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // buildOn builds an image on a host, as a stack's build section has it built,

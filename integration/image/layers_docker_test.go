@@ -17,7 +17,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/imagearchive"
+	"shoal/internal/docker/imagearchive"
 )
 
 const (

@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	oci "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"shoal/integration/harness"
@@ -91,7 +90,7 @@ func (r *standIn) addImage(t *testing.T) {
 		return d
 	}
 	manifest, err := json.Marshal(oci.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: oci.MediaTypeImageManifest,
+		SchemaVersion: 2, MediaType: oci.MediaTypeImageManifest,
 		Config: next(oci.MediaTypeImageConfig), Layers: []oci.Descriptor{next(oci.MediaTypeImageLayer)},
 	})
 	harness.Must(t, err)

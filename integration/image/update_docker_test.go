@@ -116,7 +116,7 @@ func (s *followSite) followWithoutLeader(t *testing.T) {
 	if now, _ := pinnedImage(t, s.RegistrySite, "shop_cautious"); now != cautious {
 		t.Errorf("notify has deployed %s", now)
 	}
-	s.admin.Expect(t, "shoal volume snapshot ls shop_data; shoal history shop", 0, "image-update-", "new image under the tag")
+	s.admin.Expect(t, "shoal volume snapshot ls shop_data; shoal history shop", 0, "before-", "new image under the tag")
 	s.awaitMessages(t, notify.ImageAvailable, notify.Notice)
 	s.awaitMessages(t, notify.ImageUpdated, notify.Notice)
 }
@@ -132,6 +132,9 @@ func (s *followSite) rejectBadImage(t *testing.T) {
 	s.awaitStatus(t, "this one has failed", stackspec.RolledBack)
 	s.awaitMessages(t, notify.DeployFailed, notify.Firing)
 	before := s.revisions(t)
+	// The bad image has a snapshot only if it has reached the store before the web service failed.
+	const listSnapshots = "shoal volume snapshot ls shop_data"
+	earlier := strings.Count(s.admin.Expect(t, listSnapshots, 0), "before-")
 
 	push(t, s.RegistrySite, "stable", "3")
 	s.awaitStatus(t, "shop_web:current", stackspec.Deployed)
@@ -139,8 +142,8 @@ func (s *followSite) rejectBadImage(t *testing.T) {
 	if added := s.revisions(t) - before; added != 1 {
 		t.Errorf("%d new revisions", added)
 	}
-	if snapshots := s.admin.Expect(t, "shoal volume snapshot ls shop_data", 0); strings.Count(snapshots, "image-update-") != 1 {
-		t.Errorf("want only the last snapshot:\n%s", snapshots)
+	if snapshots := s.admin.Expect(t, listSnapshots, 0); strings.Count(snapshots, "before-") != earlier+1 {
+		t.Errorf("want the %d earlier snapshots, and one for the new image:\n%s", earlier, snapshots)
 	}
 }
 

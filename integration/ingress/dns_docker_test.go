@@ -17,7 +17,7 @@ import (
 	"github.com/miekg/dns"
 
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // The key may change only the zone apps.test. The zone office.test delegates one challenge to it.

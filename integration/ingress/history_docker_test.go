@@ -52,16 +52,25 @@ func (s *site) history(t *testing.T) {
 	s.user.Expect(t, "shoal service rm hungry", 0)
 }
 
-// renamedService finds the requests of a service in its stack, after a deploy has replaced it with another.
+// renamedService replaces a service with another, which gets no request before it works. The stack keeps the figures of both.
 func (s *site) renamedService(t *testing.T) {
-	deploy := func(service string) {
-		s.write(t, "renamed.yaml", fmt.Sprintf("services: {%s: {image: '%s', x-route: 'renamed.test:8080,tls=off', "+
-			"deploy: {update_config: {monitor: 1ms}}}}", service, harness.Image))
-		s.user.Expect(t, "shoal stack deploy --prune --resolve-image never -c renamed.yaml renamed", 0)
+	deploy := func(service string, port int, flags string) {
+		s.write(t, "renamed.yaml", fmt.Sprintf("services: {%s: {image: '%s', x-route: 'renamed.test:%d,tls=off', "+
+			"deploy: {update_config: {monitor: 1ms}}}}", service, harness.Image, port))
+		s.user.Expect(t, "shoal stack deploy "+flags+" --resolve-image never -c renamed.yaml renamed", 0)
 	}
-	deploy("before")
+	deploy("before", 8080, "")
 	s.serves(t, "http://renamed.test/", hello)
-	deploy("after")
+	deploy("unlistening", 9999, "--detach")
+	harness.WaitFor(t, "the task that does not listen", func() (string, bool) {
+		out := harness.Shoal(t, s.Host(1), "service", "ps", "renamed_unlistening")
+		return out, strings.Contains(out, "Starting")
+	})
+	response, _ := s.getOnce(t, s.Host(2).Addr, "http://renamed.test/")
+	harness.Contains(t, response, hello)
+	deploy("after", 8080, "")
+	s.serves(t, "http://renamed.test/", hello)
+	s.user.Expect(t, "shoal stack services --format '{{.Name}}' renamed | paste -s | grep -x renamed_after", 0)
 	token := harness.Shoal(t, s.Host(1), "token", "create", "-q", "--role", "viewer", "--stack", "renamed", "renamed-viewer")
 	harness.WaitFor(t, "the requests of the former service", func() (string, bool) {
 		out := harness.OnHost(t, s.Host(1), "SHOAL_HOST=tcp://%s SHOAL_TOKEN=%s %q route ls --since 1h",

@@ -17,7 +17,7 @@ import (
 	"shoal/integration/chromium"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 const splitStack = `

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 const (

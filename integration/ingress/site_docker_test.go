@@ -21,7 +21,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/acmetest"
+	"shoal/internal/test/acmetest"
 )
 
 // site is a cluster of three managers with an ACME authority.

@@ -13,7 +13,7 @@ import (
 	"shoal/api/ingress"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 const nearStack = `
@@ -39,12 +39,12 @@ type trafficSite struct {
 	*site
 	client        harness.Namespace
 	vip, floating string
-	version       string // of near_web; empty: the default
+	version       string // of near_web
 }
 
 func TestTraffic(t *testing.T) {
 	t.Parallel()
-	s := &trafficSite{site: &site{Site: harness.FormSite(t, 3, 1, lab.HostConfig{Engine: "newest"})}}
+	s := &trafficSite{site: &site{Site: harness.FormSite(t, 3, 1, lab.HostConfig{Engine: "newest"})}, version: "1"}
 	s.user = harness.User{Host: s.Host(1), Dir: t.TempDir()}
 	s.floating = s.freeAddr(200)
 	s.write(t, "compose.yaml", nearStack)
@@ -69,7 +69,7 @@ func TestTraffic(t *testing.T) {
 
 func (s *trafficSite) deploy(t *testing.T, variables string, want ...string) {
 	t.Helper()
-	s.user.Expect(t, variables+" shoal stack deploy --quiet --resolve-image never -c compose.yaml near", 0, want...)
+	s.user.Expect(t, "TRAFFIC=any VERSION=1 "+variables+" shoal stack deploy --quiet --resolve-image never -c compose.yaml near", 0, want...)
 }
 
 // responders returns the hosts whose tasks respond to a series of connections, or "none" after the first failure.

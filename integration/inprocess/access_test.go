@@ -2,13 +2,13 @@ package inprocess
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"shoal/api/volumespec"
 	"shoal/integration/harness"
 )
 
@@ -177,19 +177,33 @@ func TestARollbackFindsItsFormerGate(t *testing.T) {
 	owner.must(fmt.Sprintf(create, "sso"))
 }
 
-func TestAnOlderClientDropsNoSetting(t *testing.T) {
+func TestAnOlderCommandReadsButDoesNotWrite(t *testing.T) {
 	t.Parallel()
 	m := form(t, 1, 0).machines[0]
-	admin := m.admin(t)
-	admin.must(admin.deployLine("csi", "services: {d: {image: 'web:1', x-csi: {name: cloud, roles: [node]}, "+
-		"deploy: {mode: global, placement: {constraints: [node.labels.none==1]}}}}") + " -d")
-	admin.must("volume class create --driver csi --plugin cloud --fs-type xfs vault")
-	class := volumespec.Class{Name: "vault", Default: true}
-	class.Driver = "csi"
-	class.Plugin = "cloud"
-	_, response := m.call(http.MethodPost, "/shoal/v1/volume-classes/vault", class, nil)
-	harness.Contains(t, response, "FSType", "upgrade the client")
-	admin.must("volume class inspect vault", "xfs")
+	for i, c := range []struct {
+		method, agent, level string
+		isRefused            bool
+	}{
+		{http.MethodPost, "shoal/1.2.0", "5", true},
+		{http.MethodPost, "shoal/1.0.0", "", true},
+		{http.MethodGet, "shoal/1.2.0", "5", false},
+		{http.MethodPost, "shoal/2.0.0", "6", false},
+		{http.MethodPost, "shoal-client", "5", false},
+		{http.MethodPost, "Docker-Client/28.5.2", "", false},
+	} {
+		url := map[string]string{http.MethodGet: "http://shoal/configs", http.MethodPost: "http://shoal/configs/create"}[c.method]
+		r, err := http.NewRequestWithContext(t.Context(), c.method, url, strings.NewReader(fmt.Sprintf(`{"Name":"c%d","Data":"eA=="}`, i)))
+		harness.Must(t, err)
+		r.Header = http.Header{"Content-Type": {"application/json"}, "User-Agent": {c.agent}, "X-Shoal-Level": {c.level}}
+		response, err := m.api.HTTPClient().Do(r)
+		harness.Must(t, err)
+		body, _ := io.ReadAll(response.Body)
+		response.Body.Close()
+		hasFailed := response.StatusCode >= http.StatusBadRequest
+		if hasFailed != c.isRefused || strings.Contains(string(body), "upgrade the client") != c.isRefused {
+			t.Errorf("%+v: %s %s", c, response.Status, body)
+		}
+	}
 }
 
 func TestAWildcardRouterAboveAnotherStack(t *testing.T) {

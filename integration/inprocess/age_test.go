@@ -15,7 +15,7 @@ import (
 	"shoal/integration/harness"
 )
 
-func encrypt(t *testing.T, key *age.X25519Identity, path, plaintext string) {
+func encrypt(t *testing.T, key *age.HybridIdentity, path, plaintext string) {
 	t.Helper()
 	var encrypted bytes.Buffer
 	w, err := age.Encrypt(&encrypted, key.Recipient())
@@ -30,8 +30,8 @@ func TestEncryptedFilesReachOnlyTheContainer(t *testing.T) {
 	t.Parallel()
 	m := form(t, 1, 0).machines[0]
 	admin := m.admin(t)
-	key, errKey := age.GenerateX25519Identity()
-	wrong, errWrong := age.GenerateX25519Identity()
+	key, errKey := age.GenerateHybridIdentity()
+	wrong, errWrong := age.GenerateHybridIdentity()
 	harness.Must(t, errKey)
 	harness.Must(t, errWrong)
 	file := admin.save("compose.yaml", webFile(1, "replicas: 1")+"    env_file: app.env.age\n")
@@ -67,7 +67,7 @@ func TestEncryptedFilesReachOnlyTheContainer(t *testing.T) {
 func TestAChartThatExposesAnEncryptedValueWarns(t *testing.T) {
 	t.Parallel()
 	admin := form(t, 1, 0).machines[0].admin(t)
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	harness.Must(t, err)
 	values := filepath.Join(t.TempDir(), "values.yaml.age")
 	encrypt(t, key, values, "password: correct-horse\n")

@@ -84,7 +84,7 @@ func TestAlertsAreAboutMetricsThatThereAre(t *testing.T) {
 	}
 	names := map[string]bool{}
 	for _, r := range all {
-		if r.Annotations["runbook"] == "" { // internal/repotest checks the link
+		if r.Annotations["runbook"] == "" { // internal/test/repotest checks the link
 			t.Errorf("%s has no runbook", r.Alert)
 		}
 		if err := r.check(known); err != nil || names[r.Alert] {

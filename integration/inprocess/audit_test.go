@@ -13,13 +13,13 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client"
 
+	types "shoal/api"
 	"shoal/integration/harness"
-	"shoal/internal/pki"
-	"shoal/manager/api"
+	"shoal/internal/net/pki"
 )
 
 // audits asks m who changed what, as `shoal audit` does.
-func (m *machine) audits() (all []api.Audit) {
+func (m *machine) audits() (all []types.Audit) {
 	m.t.Helper()
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: m.dialSocket}}
 	answer, err := client.Get("http://shoal/shoal/v1/audit?last=10000")

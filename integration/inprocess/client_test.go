@@ -24,7 +24,7 @@ func TestTypedClient(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	spec := api.ServiceSpec{Run: &runspec.Spec{ShmSize: 1 << 20}, Settings: api.Settings{Rebalance: new("off")}}
+	spec := api.ServiceSpec{Run: &runspec.Spec{ShmSize: 1 << 20}, Rebalance: new("off")}
 	spec.Name, spec.TaskTemplate.ContainerSpec = "web", &swarm.ContainerSpec{Image: harness.Image}
 	for range 2 {
 		if _, err := c.CreateService(client.WithRequestID(ctx, "create-web"), spec); err != nil {

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"shoal/api/stackspec"
-	"shoal/cli/compose"
-	"shoal/cli/kube"
+	"shoal/cli/load/compose"
+	"shoal/cli/load/kube"
 )
 
 func TestPlanWarnsAboutTheClusterPort(t *testing.T) {

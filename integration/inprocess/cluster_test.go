@@ -19,7 +19,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/node"
 	"shoal/raftstore"
-	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 // cluster is a set of machines in this process.
@@ -36,7 +36,7 @@ type machine struct {
 	name   string
 	addr   string // without a port
 	dir    string
-	engine *engine.Fake
+	engine *enginetest.Fake
 	api    *client.Client
 
 	unlockKeyFile string
@@ -93,7 +93,7 @@ func freeNetwork(t testing.TB) string {
 
 func newMachine(t testing.TB, dir string, number int, network string) *machine {
 	t.Helper()
-	m := &machine{t: t, name: fmt.Sprintf("h%d", number), addr: fmt.Sprint(network, number), engine: engine.NewFake(harness.Image)}
+	m := &machine{t: t, name: fmt.Sprintf("h%d", number), addr: fmt.Sprint(network, number), engine: enginetest.NewFake(harness.Image)}
 	m.dir = filepath.Join(dir, m.name)
 	m.engine.Description.Hostname = m.name
 	if err := os.MkdirAll(m.dir, 0o755); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
-	"shoal/cli/compose"
+	"shoal/cli/load/compose"
 	"shoal/integration/harness"
 )
 

@@ -10,7 +10,6 @@ import (
 
 	types "shoal/api"
 	"shoal/integration/harness"
-	"shoal/manager/api"
 )
 
 // After a power cut the hosts come back one by one, the one with the database
@@ -22,7 +21,9 @@ func TestServicesStartInOrderAfterAPowerCut(t *testing.T) {
 	db := harness.Pinned("db", "h3")
 	db.TaskTemplate.ContainerSpec.Healthcheck = &container.HealthConfig{Test: []string{"CMD", "ok"}, Interval: time.Second}
 	via.post("/services/create", harness.Pinned("web", "h2", types.Dependency{Service: "db", Condition: types.Healthy}))
-	via.awaitWhy("web", func(w api.Why) bool { return strings.Contains(w.Cause, "waiting for service db, which does not exist") })
+	via.awaitWhy("web", func(w types.Why) bool {
+		return strings.Contains(w.Cause, "waiting for service db, which does not exist")
+	})
 	via.post("/services/create", db)
 	old := map[string]string{}
 	for _, name := range []string{"db", "web"} {
@@ -37,7 +38,7 @@ func TestServicesStartInOrderAfterAPowerCut(t *testing.T) {
 		m.engine.Down(false)
 		m.start()
 	}
-	via.awaitWhy("web", func(w api.Why) bool { return strings.Contains(w.Cause, "waiting for service db to be healthy") })
+	via.awaitWhy("web", func(w types.Why) bool { return strings.Contains(w.Cause, "waiting for service db to be healthy") })
 	c.machines[2].engine.Down(false)
 	c.machines[2].start()
 	var web, base time.Time

@@ -5,11 +5,11 @@ import (
 	"net/http"
 	"testing"
 
+	"shoal/api"
 	"shoal/integration/harness"
-	"shoal/overlay/check"
 )
 
-func (m *machine) examine() check.Diagnosis {
+func (m *machine) examine() api.Diagnosis {
 	m.t.Helper()
 	r, err := http.NewRequestWithContext(m.t.Context(), http.MethodGet, "http://shoal/shoal/v1/doctor", nil)
 	if err != nil {
@@ -20,7 +20,7 @@ func (m *machine) examine() check.Diagnosis {
 		m.t.Fatal(err)
 	}
 	defer response.Body.Close()
-	var d check.Diagnosis
+	var d api.Diagnosis
 	if err := json.NewDecoder(response.Body).Decode(&d); err != nil || response.StatusCode != http.StatusOK {
 		m.t.Fatalf("%s: %v", response.Status, err)
 	}
@@ -50,7 +50,7 @@ func TestDoctorAsksEveryNode(t *testing.T) {
 	gone.stop()
 	d := c.machines[0].examine()
 	for _, f := range d.Findings {
-		if f.Node == gone.name && f.Check == "reachable" && f.Level == check.Bad {
+		if f.Node == gone.name && f.Check == "reachable" && f.Level == api.Bad {
 			return
 		}
 	}

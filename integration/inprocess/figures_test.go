@@ -15,7 +15,7 @@ import (
 // recordFailure stores a failed request as the proxy of m would, which these nodes do not run.
 func (m *machine) recordFailure(serviceID, host string) {
 	now := time.Now()
-	minute := usage.RouteMinute{RouteKey: usage.RouteKey{ServiceID: serviceID, Route: host}, Time: now.Truncate(time.Minute)}
+	minute := usage.RouteMinute{ServiceID: serviceID, Route: host, Time: now.Truncate(time.Minute)}
 	minute.Observe(time.Second, true, false)
 	workerusage.New(workerusage.Config{Dir: filepath.Join(m.dir, "state/worker")}).RecordRequests(usage.Batch{
 		Minutes:  []usage.RouteMinute{minute},

@@ -23,7 +23,8 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/internal/limit"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
+	"shoal/raftstore/state"
 )
 
 // flood is somebody who wants a manager to have no time for others. Each comes
@@ -374,7 +375,7 @@ func (m *machine) workerCertificate() *tls.Config {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	given, err := pki.FetchJoin(m.t.Context(), m.addr+":2377", token, pki.JoinRequest{CSR: csrPEM, Addr: ":2377", GossipAddr: ":7946", Hostname: "flood"})
+	given, err := pki.FetchJoin(m.t.Context(), m.addr+":2377", token, pki.JoinRequest{Level: state.Level, CSR: csrPEM, Addr: ":2377", GossipAddr: ":7946", Hostname: "flood"})
 	if err != nil {
 		m.t.Fatal(err)
 	}

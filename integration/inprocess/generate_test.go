@@ -3,8 +3,6 @@ package inprocess
 import (
 	"strings"
 	"testing"
-
-	"shoal/raftstore/state"
 )
 
 // passwordFile has a service with the secret pw, as a file and as a variable.
@@ -87,17 +85,4 @@ func TestAdoptingAGeneratedSecret(t *testing.T) {
 	admin.must(admin.deployLine("shop", passwordFile("1", "{x-generate: true, name: pw}")), "used like an external secret")
 	admin.must(admin.deployLine("shop", passwordFile("1", generated)), "keeps that of secret pw")
 	admin.hasValue("shop_pw", "earlier")
-}
-
-func TestGeneratedSecretRequiresFinalize(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1)
-	m := c.machines[0]
-	m.restart(state.LevelGeneratedSecrets - 1)
-	m.init()
-	m.restart(state.Level)
-	c.awaitNodes(m, 1, 0)
-	admin := m.admin(t)
-	admin.refused(admin.deployLine("shop", passwordFile("1", generated)), "compose.yaml:10", "x-generate requires feature level 5", "shoal cluster finalize")
-	admin.await("secret ls -q", "")
 }

@@ -16,7 +16,6 @@ import (
 	"shoal/api/timeline"
 	"shoal/cli"
 	"shoal/integration/harness"
-	"shoal/raftstore/state"
 	"shoal/worker/engine"
 )
 
@@ -209,22 +208,12 @@ func TestAReleaseRecordsItsCommit(t *testing.T) {
 	admin.must("app rollback shop")
 	admin.await("history --format {{.Kind}}:{{.Commit}} shop", "change: deploy:"+first+" change: deploy:"+second+" change: rollback:"+first)
 	admin.must("history shop", "started to deploy revision 2 of release shop, from commit "+second,
-		"started to roll back release shop to revision 1, as revision 3", "revision 3 of the release, which restores its revision 1")
+		"started to roll back release shop to revision 1, as revision 3", "rolled back stack shop to revision 1, as revision 3")
 }
 
-func TestACommitIsCheckedAndOptional(t *testing.T) {
+func TestACommitIsChecked(t *testing.T) {
 	t.Parallel()
-	manager := newCluster(t, 1).machines[0]
-	manager.restart(state.LevelTimeline - 1)
-	manager.init()
-	admin := manager.admin(t)
-	p := newProject(t)
-	p.setMemory("64M")
-	hash := p.commit("First")
-	manager.overSSH("alice", p.deployLine())
-	lacks(t, admin.must("history shop", "alice (unverified)", "shoal cluster finalize"), hash)
-	admin.must("audit", "deployed stack shop")
-
+	manager := form(t, 1, 0).machines[0]
 	api, err := client.New(client.Config{Host: "unix://" + manager.socket()})
 	harness.Must(t, err)
 	defer api.Close()

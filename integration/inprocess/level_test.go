@@ -10,8 +10,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/integration/harness"
-	"shoal/manager"
 	"shoal/raftstore/state"
 	"shoal/worker/engine"
 )
@@ -29,7 +29,7 @@ func (m *machine) restart(level int) {
 }
 
 // features asks m for the feature level of its cluster, or with POST to raise it.
-func (m *machine) features(method string) (f manager.Features, err error) {
+func (m *machine) features(method string) (f api.Features, err error) {
 	m.t.Helper()
 	r, err := http.NewRequestWithContext(m.t.Context(), method, "http://shoal/shoal/v1/features", http.NoBody)
 	if err != nil {
@@ -51,7 +51,7 @@ func (m *machine) features(method string) (f manager.Features, err error) {
 }
 
 // finalize asks until it is done, or for a reason that stays.
-func (m *machine) finalize() (f manager.Features, err error) {
+func (m *machine) finalize() (f api.Features, err error) {
 	m.t.Helper()
 	harness.WaitFor(m.t, "an answer about the features", func() (string, bool) {
 		f, err = m.features(http.MethodPost)
@@ -112,21 +112,16 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
-func TestNewFieldRequiresFinalize(t *testing.T) {
+func TestAWorkerBeforeTheLastReleaseCannotJoin(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	leader, worker := c.machines[0], c.machines[1]
-	leader.restart(1)
 	leader.init()
-	leader.restart(state.Level)
+	worker.restart(api.OldestLevel - 1)
+	if err := worker.tryJoin(leader, leader.token(swarm.NodeRoleWorker)); err == nil || !strings.Contains(err.Error(), "too old for this cluster: upgrade it") {
+		t.Errorf("join: %v", err)
+	}
 	c.awaitNodes(leader, 1, 0)
-	join := swarm.JoinRequest{JoinToken: leader.token(swarm.NodeRoleWorker), RemoteAddrs: []string{leader.addr + ":2377"}, DataPathAddr: "127.0.0.1"}
-	code, text := worker.call(http.MethodPost, "/swarm/join", join, nil)
-	if code != http.StatusBadRequest || !strings.Contains(text, "DataPathAddr requires feature level 2") || !strings.Contains(text, "shoal cluster finalize") {
-		t.Fatalf("join before finalize: %d %s", code, text)
-	}
-	leader.typed("", "cluster", "finalize")
-	if code, text := worker.call(http.MethodPost, "/swarm/join", join, nil); code != http.StatusOK {
-		t.Fatalf("join after finalize: %d %s", code, text)
-	}
+	worker.restart(api.OldestLevel)
+	worker.join(leader, swarm.NodeRoleWorker)
 }

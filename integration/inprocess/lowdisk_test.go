@@ -50,7 +50,7 @@ func TestLowDiskRefusesOnlyNewUserObjects(t *testing.T) {
 	m.deploy("book", stackspec.Deploy{Spec: guestbook(harness.Image, "secret")})
 	setLow(true)
 
-	value := swarm.ConfigSpec{Annotations: swarm.Annotations{Name: "new"}, Data: []byte("a")}
+	value := swarm.ConfigSpec{Name: "new", Data: []byte("a")}
 	creates := map[string]any{
 		"/services/create": harness.Spec("new", 1), "/configs/create": value, "/secrets/create": value,
 		"/networks/create":     network.CreateRequest{Name: "new", CreateOptions: network.CreateOptions{Driver: "overlay"}},

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"shoal/integration/harness"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 )
 
 // replaceRoot has the cluster take another root, as `docker swarm ca --rotate`

@@ -17,7 +17,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/integration/harness"
 	"shoal/internal/id"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // guestbook is a stack of two services, a network and a secret.
@@ -33,7 +33,7 @@ func guestbook(image, password string) stackspec.Spec {
 	db.TaskTemplate.ContainerSpec.Secrets = []*swarm.SecretReference{{SecretName: "book_password", File: &swarm.SecretReferenceFileTarget{Name: "password"}}}
 	return stackspec.Spec{
 		Services: []stackspec.Service{
-			{ServiceSpec: web, Settings: api.Settings{DependsOn: []api.Dependency{{Service: "book_db", Condition: api.Started}}}}, {ServiceSpec: db},
+			{ServiceSpec: web, DependsOn: []api.Dependency{{Service: "book_db", Condition: api.Started}}}, {ServiceSpec: db},
 		},
 		Networks: []network.CreateRequest{{Name: "book_default"}},
 		Secrets:  []swarm.SecretSpec{{Annotations: swarm.Annotations{Name: "book_password"}, Data: []byte(password)}},

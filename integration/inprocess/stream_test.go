@@ -20,13 +20,14 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 // fakeStreams are the calls about one container that the engine of a machine
 // answers: its log names the machine, and an exec echoes.
 type fakeStreams struct {
 	name   string
-	engine *engine.Fake
+	engine *enginetest.Fake
 }
 
 func (f *fakeStreams) ServeHTTP(w http.ResponseWriter, r *http.Request) {

@@ -21,13 +21,14 @@ import (
 	"shoal/integration/harness"
 	"shoal/worker"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 const probePort = 8008
 
 // probedEngine puts its containers in the test's network namespace, at the address of their machine.
 type probedEngine struct {
-	*engine.Fake
+	*enginetest.Fake
 	addr netip.Addr
 }
 
@@ -88,7 +89,7 @@ func TestUpdateReplacesThePrimaryLast(t *testing.T) {
 	spec := harness.Spec("db", 0, "serve")
 	spec.Mode = swarm.ServiceMode{Global: &swarm.GlobalService{}}
 	readiness := &runspec.Probe{HTTP: &runspec.HTTPProbe{Port: probePort}, Period: time.Second, Timeout: time.Second}
-	via.post("/services/create", api.ServiceSpec{ServiceSpec: spec, Run: &runspec.Spec{Features: runspec.Features{Probes: &runspec.Probes{Readiness: readiness}}}})
+	via.post("/services/create", api.ServiceSpec{ServiceSpec: spec, Run: &runspec.Spec{Probes: &runspec.Probes{Readiness: readiness}}})
 	c.converged(via, "db", 3)
 
 	first := slices.MinFunc(c.machines, func(a, b *machine) int { return strings.Compare(a.id(), b.id()) }) // in the usual order

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/integration/harness"
-	"shoal/internal/pki"
-	"shoal/internal/wire"
+	"shoal/internal/net/pki"
+	"shoal/internal/net/wire"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )

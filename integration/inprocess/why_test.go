@@ -14,12 +14,12 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 
+	types "shoal/api"
 	"shoal/integration/harness"
-	"shoal/manager/api"
 )
 
 // why asks m about a service or task.
-func (m *machine) why(ref string) (why api.Why, err error) {
+func (m *machine) why(ref string) (why types.Why, err error) {
 	m.t.Helper()
 	r, err := http.NewRequestWithContext(m.t.Context(), http.MethodGet, "http://shoal/shoal/v1/why/"+ref, nil)
 	if err != nil {
@@ -37,7 +37,7 @@ func (m *machine) why(ref string) (why api.Why, err error) {
 }
 
 // awaitWhy waits until why says what it should.
-func (m *machine) awaitWhy(ref string, ok func(api.Why) bool) (why api.Why) {
+func (m *machine) awaitWhy(ref string, ok func(types.Why) bool) (why types.Why) {
 	m.t.Helper()
 	harness.WaitFor(m.t, "why "+ref, func() (string, bool) {
 		var err error
@@ -62,18 +62,18 @@ func TestWhyBringsWhatTheContainerSaid(t *testing.T) {
 	sick.TaskTemplate.ContainerSpec.Healthcheck = &container.HealthConfig{Test: []string{"CMD", "bad"}, Interval: 10 * time.Millisecond}
 	harness.Create(t, c.machines[0].api, sick)
 	for _, via := range c.machines[:2] { // the leader and another manager
-		got := via.awaitWhy("crash", func(w api.Why) bool { return strings.Contains(w.Cause, "crash loop") && w.Container != nil })
+		got := via.awaitWhy("crash", func(w types.Why) bool { return strings.Contains(w.Cause, "crash loop") && w.Container != nil })
 		evidence := strings.Join(got.Evidence, "\n")
 		if !slices.Equal(got.Container.Output, []string{"said by h3"}) || got.RetryAt == nil || !strings.Contains(evidence, "(139): segmentation fault (SIGSEGV)") {
 			t.Errorf("via %s: %+v %+v", via.name, got, got.Container)
 		}
-		got = via.awaitWhy("sick", func(w api.Why) bool { return w.Container != nil && strings.Contains(w.Fix, "health check") })
+		got = via.awaitWhy("sick", func(w types.Why) bool { return w.Container != nil && strings.Contains(w.Fix, "health check") })
 		if len(got.Container.Health) != 1 || got.Container.Health[0].Output != "sick on h3" || got.Container.Health[0].ExitCode != 1 {
 			t.Errorf("via %s: %+v %+v", via.name, got, got.Container)
 		}
 	}
 
-	heard := func(w api.Why) bool { return w.Container != nil }
+	heard := func(w types.Why) bool { return w.Container != nil }
 	lost := c.machines[0].awaitWhy("crash", heard).Container.Task
 	worker.stop()
 	got := c.machines[0].awaitWhy(lost, heard)
@@ -108,7 +108,7 @@ func TestWhyAdvisesWhatHelps(t *testing.T) {
 	s := harness.Spec("web", 1, "serve")
 	s.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.labels.disk==ssd"}}
 	harness.Create(t, via.api, s)
-	got := via.awaitWhy("web.1", func(w api.Why) bool { return len(w.Fixes) > 0 })
+	got := via.awaitWhy("web.1", func(w types.Why) bool { return len(w.Fixes) > 0 })
 	name, ok := strings.CutPrefix(got.Fix, "shoal node update --label-add disk=ssd ")
 	if !ok {
 		t.Fatalf("advice %q", got.Fixes)
@@ -149,7 +149,7 @@ func TestANodeThatComesBackSmallerKeepsItsTasks(t *testing.T) {
 		return fmt.Sprintf("%+v %v", n, err), err == nil && n.Description.Resources.MemoryBytes == 2<<30 && n.Status.State == swarm.NodeStateReady
 	})
 	harness.Scale(t, via.api, "web", 2)
-	got := via.awaitWhy("web.2", func(w api.Why) bool { return strings.Contains(w.Cause, "cannot be scheduled") })
+	got := via.awaitWhy("web.2", func(w types.Why) bool { return strings.Contains(w.Cause, "cannot be scheduled") })
 	if evidence := strings.Join(got.Evidence, "\n"); !strings.Contains(evidence, "node h2 has 2GiB memory and 3GiB reserved by running tasks, the task reserves 3GiB, has 0 gpu free, the task reserves 2") {
 		t.Errorf("evidence:\n%s", evidence)
 	}

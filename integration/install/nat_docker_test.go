@@ -12,8 +12,8 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/acmetest"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/acmetest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestSetupAcrossNAT goes from SSH access to HTTPS on a public host, one behind 1:1 NAT, and two in homes with the same subnet.

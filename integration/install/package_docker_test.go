@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // packages builds the release files of a binary, in two versions.

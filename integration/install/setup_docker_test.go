@@ -17,7 +17,7 @@ import (
 	"shoal/cli"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // rented is a lab of hosts that have systemd, an engine and sshd, and of a laptop, which is its last host.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestUpgradePackageOverSSH upgrades a node that was installed from a package, and set up by hand.

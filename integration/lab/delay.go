@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/nfqueue"
+	"shoal/overlay/nfqueue"
 )
 
 // Packets wait in an NFQUEUE, because not every kernel has netem.

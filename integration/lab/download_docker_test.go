@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // Tests are skipped for ErrDownload, so a mistake must be another error.

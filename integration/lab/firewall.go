@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"shoal/integration/lab/debian"
-	"shoal/internal/nodeport"
+	"shoal/internal/net/nodeaddr"
 )
 
 // Firewall names a host firewall from Debian's packages.
@@ -61,7 +61,7 @@ timeout 120 sh -c 'until firewall-cmd --state >/var/log/state 2>&1; do sleep 0.5
 // open. Its command is available through Run until the host is powered off.
 func (h *Host) EnableFirewall(ctx context.Context, firewall Firewall) error {
 	var open []string
-	for _, port := range nodeport.Defaults() {
+	for _, port := range nodeaddr.Defaults() {
 		open = append(open, port.String())
 	}
 	return h.EnableFirewallWith(ctx, firewall, open...)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // shoalProgram is $SHOAL_BIN, as make builds it, or else built here.

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"shoal/integration/internal/budget"
+	"shoal/integration/budget"
 	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // ForTest builds a lab for one test. When the test ends the lab is closed and

@@ -184,7 +184,7 @@ func WebImage(ref, program string) Image {
 // Build compiles the package pkg of this module into a static program out, with more
 // flags for go build if there are any.
 func Build(ctx context.Context, pkg, out string, flags ...string) error {
-	build := append([]string{"env", "CGO_ENABLED=0", "go", "build", "-tags", "hashicorpmetrics", "-trimpath", "-o", out}, flags...)
+	build := append([]string{"env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-o", out}, flags...)
 	_, err := command(ctx, "", append(build, pkg)...)
 	return err
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 func webProgram(t *testing.T) string {

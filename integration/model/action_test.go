@@ -5,6 +5,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -27,7 +28,6 @@ type action struct {
 }
 
 func actions() []action {
-	scalable := func(w workload) bool { return w.replicas > 1 }
 	onDisk := func(w workload) bool { return w.mount != "" }
 	return []action{
 		{name: "wait", params: "DURATION", run: func(c *cluster, a []string) { c.wait(duration(a[0])) }},
@@ -35,8 +35,8 @@ func actions() []action {
 		{name: "deploy", params: "EDIT WORKLOAD DETACH", weight: 12, run: (*cluster).deploy},
 		{name: "failed-deploy", params: "EDIT WORKLOAD DETACH", weight: 8, run: (*cluster).failedDeploy},
 		{name: "rollback", weight: 4, after: "deploy", run: (*cluster).rollback},
-		{name: "scale", params: "WORKLOAD REPLICAS", weight: 6, fits: scalable, run: (*cluster).scale},
-		{name: "autoscale", params: "WORKLOAD REPLICAS", weight: 4, fits: scalable, run: (*cluster).autoscale},
+		{name: "scale", params: "WORKLOAD REPLICAS", weight: 6, fits: workload.isScalable, run: (*cluster).scale},
+		{name: "autoscale", params: "WORKLOAD REPLICAS", weight: 4, fits: workload.isScalable, run: (*cluster).autoscale},
 		{name: "run-job", params: "WORKLOAD", weight: 8, fits: func(w workload) bool { return w.job }, run: (*cluster).runJob},
 
 		{name: "move", params: "VOLUME DISTANCE DETACH", weight: 6, run: (*cluster).move},
@@ -177,8 +177,11 @@ func (c *cluster) deploy(args []string) {
 	} else if workloads()[args[1]].hasFence() {
 		c.addFence()
 	}
-	c.file = c.file.with(args[0], args[1])
-	c.deployFile(c.file.render(true), args)
+	next := c.file.with(args[0], args[1])
+	output := c.deployFile(next.render(true), args)
+	if isRefused := strings.Contains(output, " would "); !isRefused { // the user reverts a mistake
+		c.file = next
+	}
 }
 
 // failedDeploy deploys an edit together with a service that becomes unhealthy. The user then reverts both.
@@ -186,10 +189,20 @@ func (c *cluster) failedDeploy(args []string) {
 	c.deployFile(c.file.with(args[0], args[1]).render(false), args)
 }
 
-func (c *cluster) deployFile(text string, args []string) {
+// deployFile follows the advice for a renamed volume, which is meant to start empty.
+func (c *cluster) deployFile(text string, args []string) (output string) {
 	file := filepath.Join(c.dir, "compose.yaml")
 	c.must(os.WriteFile(file, []byte(text), 0o600))
-	c.shoal("stack deploy --quiet --prune --resolve-image never --compose-file " + file + detach(args) + " app")
+	command := "stack deploy --quiet --prune --resolve-image never --compose-file " + file + detach(args) + " app"
+	output, _ = c.shoal(command)
+	advice := regexp.MustCompile(`to start empty, first run "shoal (volume create .*)"`).FindAllStringSubmatch(output, -1)
+	for _, match := range advice {
+		c.shoal(match[1])
+	}
+	if len(advice) > 0 {
+		output, _ = c.shoal(command)
+	}
+	return output
 }
 
 // rollback must bring back the data that its revision used, as long as the trash has it.

@@ -15,12 +15,15 @@ import (
 
 	"shoal/api"
 	"shoal/api/client"
+	"shoal/api/volumespec"
 	"shoal/node"
 	"shoal/node/statedir"
 )
 
 const (
 	image = "web:1"
+	// databaseImage exposes PostgreSQL's port, and declares a VOLUME at dataPath.
+	databaseImage = "postgres:1"
 	// classPath and registeredPath are mount points on every host.
 	classPath      = "/mnt/disk"
 	registeredPath = "/mnt/photos"
@@ -42,9 +45,10 @@ type cluster struct {
 	api     *client.Client
 	ledger  *ledger
 
-	file   stackFile // as the user last edited it
-	backup []byte    // of the cluster
-	seen   *view     // the last observation
+	file          stackFile           // as the user last edited it
+	backup        []byte              // of the cluster
+	backupVolumes []volumespec.Volume // those that it has records of
+	seen          *view               // the last observation
 
 	isFenceBroken bool
 	isLeaderDown  bool
@@ -135,7 +139,7 @@ func (c *cluster) runTasks() (stop func()) {
 }
 
 func (c *cluster) form() {
-	_, err := c.api.InitSwarm(c.ctx, api.InitRequest{InitRequest: swarm.InitRequest{Availability: swarm.NodeAvailabilityDrain}})
+	_, err := c.api.InitSwarm(c.ctx, api.InitRequest{Availability: swarm.NodeAvailabilityDrain})
 	c.must(err)
 	for _, h := range c.workers {
 		c.join(h)

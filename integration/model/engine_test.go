@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 	"shoal/worker/volume"
 )
 
@@ -30,7 +31,7 @@ const (
 // dockerd adds volumes to the fake engine, and runs the program of the tasks: a container
 // appends records to its volume until it has exited, except while it is paused.
 type dockerd struct {
-	*engine.Fake
+	*enginetest.Fake
 	host, root string
 	ledger     *ledger
 	guard      guardProcess
@@ -40,12 +41,13 @@ type dockerd struct {
 	mu      sync.Mutex
 	writers map[string]*writer // by container ID
 	paused  map[string]bool
+	details sync.Map // of *containerDetails, by container ID
 }
 
 var _ volume.Host = (*dockerd)(nil)
 
 func newDockerd(host, root string, l *ledger) *dockerd {
-	d := &dockerd{Fake: engine.NewFake(image), host: host, root: root, ledger: l}
+	d := &dockerd{Fake: enginetest.NewFake(image, databaseImage), host: host, root: root, ledger: l}
 	d.writers, d.paused, d.Description.Hostname = map[string]*writer{}, map[string]bool{}, host
 	d.guard.clockSet = time.Now()
 	return d
@@ -108,9 +110,8 @@ func (d *dockerd) VolumeUsers(_ context.Context, name string) (users []engine.Vo
 	defer d.mu.Unlock()
 	for _, c := range d.Containers() {
 		u := engine.VolumeUser{Summary: c.Summary, Paused: d.paused[c.ID], Writable: map[string]bool{}}
-		spec, _ := d.Spec(c.ID)
-		for _, m := range volumeMounts(spec) {
-			u.Writable[m.Source] = true
+		if source := d.dataSource(c.ID); source != "" {
+			u.Writable[source] = true
 		}
 		if u.Writable[name] || name == "" && c.State == engine.Running {
 			users = append(users, u)
@@ -159,7 +160,13 @@ func (d *dockerd) Create(ctx context.Context, s engine.Spec) (string, error) {
 			return "", err
 		}
 	}
-	return d.Fake.Create(ctx, s)
+	details, err := d.newDetails(ctx, s)
+	if err != nil {
+		return "", err
+	}
+	id, err := d.Fake.Create(ctx, s)
+	d.details.Store(id, details)
+	return id, err
 }
 
 // Start opens the records of the container's volume. Like a mount, the open file follows a rename.
@@ -167,22 +174,22 @@ func (d *dockerd) Start(ctx context.Context, id string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	spec, _ := d.Spec(id)
-	mounts := volumeMounts(spec)
-	if len(mounts) == 0 || d.isRunning(id) {
+	source := d.dataSource(id)
+	if source == "" || d.isRunning(id) {
 		return d.Fake.Start(ctx, id)
 	}
-	v, err := d.Volume(ctx, mounts[0].Source)
+	dir, err := d.directoryOf(ctx, source)
 	if err != nil {
 		return errdefs.ErrInvalidArgument.WithMessage("no such volume")
 	}
-	path := filepath.Join(cmp.Or(v.Options["device"], v.Mountpoint), recordsFile)
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o644)
+	file, err := os.OpenFile(filepath.Join(dir, recordsFile), os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o644)
 	if err != nil {
 		return errdefs.ErrInvalidArgument.WithMessage(err.Error())
 	}
 	if err := d.Fake.Start(ctx, id); err != nil {
 		return errors.Join(err, file.Close())
 	}
+	d.detailsOf(id).startedAt.Store(new(time.Now()))
 	w := &writer{name: spec.Name, host: d.host, dataset: env(spec, "DATASET"), file: file}
 	w.running = func() bool { return d.isRunning(id) }
 	if env(spec, "JOB") != "" {

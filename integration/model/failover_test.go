@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"shoal/internal/guard"
+	"shoal/worker/volume/guard"
 )
 
 const (

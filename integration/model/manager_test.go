@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
+	"shoal/api/volumespec"
 )
 
 // addManagers adds two managers, so that a killed leader is replaced. The user keeps calling the first one.
@@ -57,6 +58,7 @@ func (c *cluster) awaitManager() {
 }
 
 func (c *cluster) backupCluster([]string) {
+	c.backupVolumes = c.seen.volumes
 	var backup bytes.Buffer
 	_, err := c.api.Backup(c.ctx, &backup)
 	c.must(err)
@@ -79,5 +81,12 @@ func (c *cluster) restoreCluster([]string) {
 	c.seen = &view{}
 	for _, h := range c.workers {
 		h.healthySince = time.Time{}
+	}
+	// No spec names an implicit volume, so nothing waits for one that is newer than the backup.
+	for _, name := range c.ledger.names() {
+		isInBackup := slices.ContainsFunc(c.backupVolumes, func(v volumespec.Volume) bool { return datasetOf(v) == name })
+		if workloads()[workloadOf(name)].implicit != "" && !isInBackup {
+			c.ledger.update(name, func(d *dataset) { d.allowed = append(d.allowed, anything) })
+		}
 	}
 }

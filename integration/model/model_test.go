@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestSeeds runs MODEL_SEEDS generated scripts of MODEL_STEPS steps, from the seed MODEL_SEED.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"shoal/api/volumespec"
+	"shoal/manager/task/binding"
 )
 
 // A workload is a service with one volume. Scripts refer to both by the workload's name.
@@ -17,9 +18,15 @@ type workload struct {
 	job      bool
 	ordinals bool   // the replicas have stable identities
 	mount    string // the disk that holds the volume
+	// database selects databaseImage, and gives the workload no protection at all. A user may scale it by mistake.
+	database bool
+	// implicit replaces the named volume: anonymous, or the path of a host directory.
+	implicit string
 	// onScaleDown and onDelete repeat the claim's policies that discard data.
 	onScaleDown, onDelete bool
 }
+
+const anonymous = "anonymous"
 
 func workloads() map[string]workload {
 	return map[string]workload{
@@ -36,9 +43,14 @@ func workloads() map[string]workload {
 		"tmp":    {volume: "x-claim: {on_delete: delete, access: single-writer}", replicas: 1, onDelete: true},
 		"job":    {replicas: 1, job: true},
 		"disk":   {volume: "x-claim: {class: disk, per: replica}", replicas: 2, mount: classPath},
+		"sql":    {replicas: 1, database: true},
+		"anon":   {replicas: 1, database: true, implicit: anonymous},
+		"dir":    {replicas: 1, database: true, implicit: "/dir"},
 		"photos": {volume: "x-claim: {}", replicas: 1, mount: registeredPath},
 	}
 }
+
+func (w workload) isScalable() bool { return w.replicas > 1 || w.database }
 
 func (w workload) hasStandby() bool { return strings.Contains(w.volume, "standby") }
 
@@ -96,7 +108,7 @@ func (f stackFile) with(edit, name string) stackFile {
 		e.volumeName++
 	case edit == "shrink":
 		e.replicas = max(e.replicas-1, 1)
-	case edit == "grow" && w.replicas > 1:
+	case edit == "grow" && w.isScalable():
 		e.replicas++
 	}
 	next := maps.Clone(f)
@@ -121,10 +133,8 @@ func (f stackFile) render(healthy bool) string {
 	for _, name := range slices.Sorted(maps.Keys(f)) {
 		w, e := workloads()[name], f[name]
 		volume := numbered(name, e.volumeName)
-		variables := fmt.Sprintf("VERSION=%d, DATASET=app_%s", e.version, volume)
-		if w.replicas > 1 {
-			variables = fmt.Sprintf(`VERSION=%d, "DATASET=app_%s.{{.Task.Slot}}"`, e.version, volume)
-		}
+		mount, dataset := w.storage(numbered(name, e.serviceName), volume)
+		variables := fmt.Sprintf(`VERSION=%d, "DATASET=%s"`, e.version, dataset)
 		deploy := fmt.Sprint("replicas: ", e.replicas)
 		if w.ordinals {
 			deploy += ", x-identity: stable"
@@ -138,10 +148,30 @@ func (f stackFile) render(healthy bool) string {
     network_mode: none
     stop_grace_period: 4s
     environment: [%s]
-    volumes: ["%s:/data"]
+    volumes: [%s]
     deploy: {%s}
-`, numbered(name, e.serviceName), image, variables, volume, deploy)
+`, numbered(name, e.serviceName), w.image(), variables, mount, deploy)
 		volumes += fmt.Sprintf("  %s: {%s}\n", volume, w.volume)
 	}
 	return services + volumes
+}
+
+func (w workload) image() string {
+	if w.database {
+		return databaseImage
+	}
+	return image
+}
+
+// storage returns the mount of a workload, and the name of the volume that shoal lists for it.
+func (w workload) storage(service, volume string) (mount, dataset string) {
+	switch {
+	case w.implicit == anonymous:
+		return "", "app_" + service + "-{{.Task.Slot}}-data"
+	case w.implicit != "":
+		return "{type: bind, source: " + w.implicit + ", target: /data, bind: {create_host_path: true}}", binding.DirectoryName(w.implicit)
+	case w.replicas > 1:
+		return volume + ":/data", "app_" + volume + ".{{.Task.Slot}}"
+	}
+	return volume + ":/data", "app_" + volume
 }

@@ -74,8 +74,10 @@ func replicasOf(s swarm.Service) int {
 func (v *view) user(dataset string) *swarm.Service {
 	volume, _, _ := strings.Cut(dataset, ".")
 	for _, s := range v.services {
-		if mounts := s.Spec.TaskTemplate.ContainerSpec.Mounts; len(mounts) > 0 && mounts[0].Source == volume {
-			return &s
+		for _, variable := range s.Spec.TaskTemplate.ContainerSpec.Env {
+			if name, _, _ := strings.Cut(strings.Replace(variable, "-{{.Task.Slot}}", "-1", 1), "."); name == "DATASET="+volume {
+				return &s
+			}
 		}
 	}
 	return nil

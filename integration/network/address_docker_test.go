@@ -12,7 +12,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestNodesGetOtherAddresses gives a worker and a manager other addresses while

@@ -13,7 +13,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestNetworkChaos breaks something at every round while the cluster's networks

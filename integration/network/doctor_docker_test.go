@@ -8,21 +8,21 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/api"
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
-	"shoal/overlay/check"
+	"shoal/internal/test/tiertest"
 )
 
 // doctorFailures returns what doctor reports as broken or not tested.
 func doctorFailures(t *testing.T, s *harness.Site) (lines []string) {
 	t.Helper()
-	var d check.Diagnosis
+	var d api.Diagnosis
 	harness.Must(t, json.Unmarshal([]byte(harness.OnHost(t, s.Host(1), "curl -s --unix-socket %s http://shoal/shoal/v1/doctor", s.Host(1).ShoalSocket())), &d))
 	if len(d.Nodes) == 0 {
 		return []string{"no node was checked"}
 	}
 	for _, f := range d.Findings {
-		if f.Level == check.Bad || f.Check == "containers" {
+		if f.Level == api.Bad || f.Check == "containers" {
 			lines = append(lines, fmt.Sprintf("%s: %s; %s", f.Node, f.Detail, f.Remedy))
 		}
 	}

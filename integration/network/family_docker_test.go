@@ -8,7 +8,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestAddressFamilies adds a dual-stack host and a distant IPv4 host to an IPv6 cluster.

@@ -35,6 +35,7 @@ func frozenHost(t *testing.T, s *harness.Site) {
 	harness.Must(t, frozen.Freeze())
 	s.AwaitDown(t, via, frozen)
 	for _, c := range remote {
+		harness.Must(t, c.conn.SetDeadline(time.Now().Add(harness.Patience))) // or one that hangs fails them all
 		if _, err := c.in.ReadByte(); !errors.Is(err, syscall.ECONNRESET) {
 			t.Errorf("a client on another node: %v, want a reset", err)
 		}

@@ -13,7 +13,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestHostNetworking runs two nodes behind ufw: h1 with the newest engine, and
@@ -158,14 +158,14 @@ func hostPortConflict(t *testing.T, s *harness.Site) {
 	admin := harness.User{Host: h, Dir: t.TempDir()}
 	deploy := `echo 'services: {web: {image: "web:1", hostname: rival, ports: ["2222:8080"],
 		deploy: {labels: [round=%d], update_config: {monitor: 1s}, placement: {constraints: [node.hostname==h2]}}}}' | shoal deploy -c - rival`
-	admin.Expect(t, fmt.Sprintf(deploy, 1), 0)
+	admin.Expect(t, fmt.Sprintf(deploy, 1)+" --detach", 0)
 	for _, command := range []string{"service ps --no-trunc rival_web", "why rival_web"} {
 		harness.WaitFor(t, command+" to report the conflict", func() (string, bool) {
 			out := harness.Shoal(t, h, strings.Fields(command)...)
 			return out, strings.Contains(out, "port 2222/tcp is in use by a host program on h1 ")
 		})
 	}
-	admin.Expect(t, fmt.Sprintf(deploy, 2), 0, "rival_web is not reachable at port 2222/tcp of h1,")
+	admin.Expect(t, fmt.Sprintf(deploy, 2), 1, "rival_web is not reachable at port 2222/tcp of h1,")
 	lan.Reaches(t, harness.At(s.Host(2).Addr, 2222), "hello from rival")
 	lan.Reaches(t, harness.At(h.Addr, 2222), "hello from h1")
 	harness.Must(t, server.Kill9())

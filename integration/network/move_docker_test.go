@@ -11,7 +11,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestExplicitAddressChanges moves the only manager and a worker, which were both given their IP addresses.

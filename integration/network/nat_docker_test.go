@@ -13,7 +13,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/load"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 const everywhere = `services:

@@ -10,7 +10,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 const networkd = "/lib/systemd/systemd-networkd"

@@ -14,7 +14,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestRealStack runs nginx, PostgreSQL and Redis on three hosts behind

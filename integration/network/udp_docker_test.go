@@ -12,7 +12,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // echoFlags are the flags of a service that answers UDP under its own name.

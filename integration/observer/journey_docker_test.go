@@ -3,6 +3,7 @@
 package observer
 
 import (
+	"crypto/rand"
 	"fmt"
 	"os"
 	"runtime"
@@ -13,6 +14,7 @@ import (
 	"shoal/api"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
+	"shoal/internal/test/tiertest"
 )
 
 const (
@@ -31,9 +33,12 @@ var journeySteps = []struct {
 	{name: "Install", take: (*journey).install},
 	{name: "CreateCluster", take: (*journey).createCluster},
 	{name: "Deploy", take: (*journey).deploy},
+	{name: "ScaleDatabase", take: (*journey).scaleDatabase},
 	{name: "BadRelease", take: (*journey).badRelease},
+	{name: "BadMigration", take: (*journey).badMigration},
 	{name: "Update", take: (*journey).update},
 	{name: "Inspect", take: (*journey).inspect},
+	{name: "ChangePassword", take: (*journey).changePassword},
 	{name: "LookBack", take: (*journey).lookBack, minHosts: 3},
 	{name: "RestoreUpload", take: (*journey).restoreUpload},
 	{name: "AddGitSource", take: (*journey).addGitSource},
@@ -51,7 +56,10 @@ var journeySteps = []struct {
 func TestJourney(t *testing.T) {
 	t.Parallel()
 	t.Run("ThreeHosts", func(t *testing.T) { runJourney(t, 3) })
-	t.Run("OneHost", func(t *testing.T) { runJourney(t, 1) })
+	t.Run("OneHost", func(t *testing.T) {
+		tiertest.FullOnly(t)
+		runJourney(t, 1)
+	})
 }
 
 func runJourney(t *testing.T, hosts int) {
@@ -80,8 +88,21 @@ func (j *journey) createCluster(t *testing.T) {
 	j.run(t, "shoal route settings --acme-email admin@example.com --acme-ca-file acme.pem --acme-directory "+j.authority.Directory)
 }
 
+// forgetsVolume reports whether the database has no volumes key, as in one of the runs.
+func (j *journey) forgetsVolume() bool { return len(j.hosts) == 1 }
+
+func (j *journey) databaseVolume() string {
+	if j.forgetsVolume() {
+		return "shop_db-1-var-lib-postgresql-data"
+	}
+	return "shop_data"
+}
+
 func (j *journey) deploy(t *testing.T) {
 	j.run(t, "cp -r shoal/examples/shop .")
+	if j.forgetsVolume() {
+		j.run(t, `sed -i '/"data:/d; /^  data:/d' shop/compose.yaml`)
+	}
 	j.save(t, "shop/.env", "DOMAIN="+shopDomain, "ADMIN_PASSWORD="+j.shop.client.adminPassword, "WEBHOOK_URL="+j.webhook.url)
 	output := j.run(t, "cd shop; shoal deploy shop", "Using compose.yaml, .env\n", "https://"+shopDomain)
 	if builds := strings.Count(output, "RUN pip install"); builds != 1 {
@@ -91,6 +112,11 @@ func (j *journey) deploy(t *testing.T) {
 	harness.Contains(t, j.judge(t, "shoal deploy shop", j.shop.startTraffic(t, j.hosts)), "no changes")
 }
 
+// scaleDatabase is a mistake.
+func (j *journey) scaleDatabase(t *testing.T) {
+	j.run(t, "! shoal service scale shop_db=2", "of PostgreSQL would", j.databaseVolume())
+}
+
 // badRelease forgets the migration that its code needs, so its home page responds with 500.
 func (j *journey) badRelease(t *testing.T) {
 	j.run(t, `sed -i.good 's/^VERSION = .*/VERSION = "bad"/; s/select id, name/&, price/' shop/web.py`)
@@ -98,6 +124,19 @@ func (j *journey) badRelease(t *testing.T) {
 	output := j.judgeStep(t, bad, j.shop.startTraffic(t, j.hosts))
 	harness.Contains(t, output, "GET "+shopDomain+"/ gets the status 500", "port_check", "was rolled back", `column "price" does not exist`)
 	j.run(t, "mv shop/web.py.good shop/web.py")
+}
+
+// badMigration breaks the old version too, so only the data from before it brings the shop back.
+func (j *journey) badMigration(t *testing.T) {
+	const file = "shop/migrations/002_title.sql"
+	j.save(t, file, "alter table products rename name to title;")
+	output, exitCode := j.try(t, "cd shop; shoal deploy shop")
+	if exitCode != 1 {
+		t.Fatalf("the exit code is %d:\n%s", exitCode, output)
+	}
+	harness.Contains(t, output, "then the rollback failed", "jobs that have run in the undone change: shop_migrate", "shoal rollback --with-data")
+	j.run(t, "rm "+file+"; shoal rollback --with-data shop", "of volume "+j.databaseVolume())
+	harness.Must(t, j.shop.check(t.Context(), j.hosts[0]))
 }
 
 // update releases code that needs a migration. The old worker cannot finish its job before the new version serves.
@@ -115,6 +154,23 @@ func (j *journey) update(t *testing.T) {
 	harness.Must(t, <-job)
 }
 
+// changePassword uses a second checkout without .env, and then no checkout at all. Neither the rollback
+// nor the first checkout brings the old password back.
+func (j *journey) changePassword(t *testing.T) {
+	j.run(t, "mkdir empty && cp -r shop second && rm second/.env")
+	j.run(t, "cd second; shoal deploy shop", "Using the stack's copy of .env", "no changes")
+	j.run(t, `cd second; sed -i '/report.py/a\    deploy: {labels: [edition=second]}' compose.yaml; shoal deploy shop`, "Updating service shop_report")
+
+	j.shop.client.adminPassword = rand.Text()
+	j.run(t, "cd empty; echo "+j.shop.client.adminPassword+" | shoal env set shop ADMIN_PASSWORD")
+	j.run(t, "shoal env ls shop", "ADMIN_PASSWORD", "env set", "DOMAIN", ".env")
+	const readPassword = `shoal exec shop_web sh -c 'echo $ADMIN_PASSWORD'`
+	const suggestedRollback = `eval "$(shoal rollback shop 2>&1 | grep -o 'shoal rollback --to [0-9]* shop')"`
+	j.run(t, suggestedRollback+" && "+readPassword, "Updating service shop_report", j.shop.client.adminPassword)
+	j.run(t, "cd shop; shoal deploy shop && "+readPassword, "Keeping ADMIN_PASSWORD", j.shop.client.adminPassword)
+	harness.Must(t, j.shop.check(t.Context(), j.hosts[0]))
+}
+
 func (j *journey) inspect(t *testing.T) {
 	j.run(t, "shoal job run --wait shop_report")
 	j.run(t, "shoal stack logs --tail 5 shop", "Booting worker", "worker stopped", "applied 002_price.sql", "new products", "shop_db")
@@ -123,6 +179,7 @@ func (j *journey) inspect(t *testing.T) {
 	j.run(t, "shoal status shop", "Stack shop: ", "URL:       https://"+shopDomain, "service shop_web: ")
 	j.run(t, "shoal logs --tail 5 shop", "Booting worker", "shop_db")
 	j.run(t, "cd shop/migrations; shoal logs migrate && shoal ps web && shoal exec db pg_isready", "applied 002_price.sql", "shop_web.1", "accepting connections")
+	j.run(t, "cd shop; echo copied >../note; shoal cp ../note web:/tmp/ && shoal exec web cat /tmp/note", "copied\n")
 	j.run(t, "shoal backup ls", "(cluster state)", "shop_uploads")
 	j.run(t, "ssh root@h1 ufw status", "LIMIT") // the user is not locked out
 }

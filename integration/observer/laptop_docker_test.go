@@ -22,7 +22,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
-	"shoal/internal/acmetest"
+	"shoal/internal/test/acmetest"
 )
 
 const sshPort = 22

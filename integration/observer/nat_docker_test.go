@@ -7,7 +7,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestObserverAcrossNAT runs all tasks behind masquerading routers. The manager is behind 1:1 NAT, so it encrypts by default.

@@ -13,7 +13,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // failoverTime is how long a host may be away before its volumes fail over, with a margin.

@@ -13,7 +13,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // dropLedger returns a time after the last commit of a row, and before that of the drop.
@@ -50,8 +50,13 @@ func restoreDroppedTable(t *testing.T, r *replicated) {
 
 	moment = r.dropLedger(t)
 	interruptRestores(t, r, moment)
-	out = r.shoal(t, "run", backupService, "postgres-ha", "restore", "--time", moment)
-	harness.Contains(t, out, "restored database app from "+stanzas[0], "app_before_")
+	restoreInPlace(t, r, moment)
+}
+
+// restoreInPlace replaces the database with its state at a time, which must have every acknowledged row.
+func restoreInPlace(t *testing.T, r *replicated, moment string) {
+	out := r.shoal(t, "run", backupService, "postgres-ha", "restore", "--time", moment)
+	harness.Contains(t, out, "restored database app from "+r.bucket.stanzas(t)[0], "app_before_")
 	r.check(t, r.Hosts()...)
 	if left := r.query(t, "SELECT datname FROM pg_database WHERE datname LIKE 'postgres_ha%'"); left != "" {
 		t.Errorf("the restores have left %s", left)
@@ -74,13 +79,12 @@ func interruptRestores(t *testing.T, r *replicated, moment string) {
 	r.query(t, "INSERT INTO orders VALUES (1001)")
 	const kill = `kill -KILL $(cat /tmp/restore.pid)`
 	type interruption struct{ name, holder, reached, command string }
+	const isLoading = `psql -Atc "SELECT query FROM pg_stat_activity WHERE wait_event = 'PgSleep'" | grep -q COPY`
 	interruptions := []interruption{
 		{"recovery", "", "test -e /backup/restoring/data", kill},
-		{"loading", "hold", `psql -Atc "SELECT query FROM pg_stat_activity WHERE wait_event = 'PgSleep'" | grep -q COPY`, kill},
+		{"loading", "hold", isLoading, kill},
 		{"switch", "lock", `psql -Atc "SELECT query FROM pg_stat_activity WHERE wait_event = 'object'" | grep -q RENAME`, kill},
-	}
-	if tiertest.Full() {
-		interruptions = append(interruptions, interruption{"hand-over", "hold", interruptions[1].reached, ""})
+		{"hand-over", "hold", isLoading, ""},
 	}
 	for _, each := range interruptions {
 		r.shoal(t, "exec", backupService, "timeout", "150", "sh", "-ec", fmt.Sprintf(`

@@ -55,7 +55,7 @@ func prepareReplicated(t testing.TB, hosts int, b *bucket) *replicated {
 	r := prepareHosts(t, hosts, b, filepath.Join(t.TempDir(), "postgres-ha.bundle"))
 	h1 := r.Host(1)
 	harness.EngineDocker(t, h1, "import", filepath.Join(base, "rootfs.tar"), "debian:13-slim")
-	harness.OnHost(t, h1, "DOCKER_BUILDKIT=0 docker -H unix://%s build -t postgres-ha:1.1.0 %s/image", h1.DockerSocket(), chart)
+	harness.OnHost(t, h1, "DOCKER_BUILDKIT=0 docker -H unix://%s build -t postgres-ha:1.2.0 %s/image", h1.DockerSocket(), chart)
 	r.shoal(t, "app", "bundle", chart, "-o", r.bundle)
 	return r
 }

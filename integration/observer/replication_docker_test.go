@@ -12,7 +12,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // disruption happens to the primary's host.
@@ -26,17 +26,12 @@ func disruptions() []disruption {
 	call := func(method func(*lab.Host) error) func(testing.TB, *replicated, *lab.Host) {
 		return func(t testing.TB, _ *replicated, h *lab.Host) { harness.Must(t, method(h)) }
 	}
-	node := func(args ...string) func(testing.TB, *replicated, *lab.Host) {
-		return func(t testing.TB, r *replicated, h *lab.Host) {
-			r.shoal(t, append(append([]string{"node"}, args...), h.Name)...)
-		}
-	}
 	return []disruption{
 		{name: "Freeze", begin: call((*lab.Host).Freeze), end: call((*lab.Host).Thaw), isInShortRun: true},
-		{name: "Upgrade", begin: upgradeReplicated, end: checkParameter, isInShortRun: true},
+		{name: "Upgrade", begin: upgradeReplicated, end: checkParameter},
 		{name: "PowerOff", begin: call((*lab.Host).PowerOff), end: bootWithWriter},
 		{name: "Cut", begin: call((*lab.Host).Cut), end: call((*lab.Host).Heal)},
-		{name: "Drain", begin: node("drain", "--wait"), end: node("activate")},
+		{name: "Drain", begin: drainWithNewSlot, end: activateAndDropSlot},
 	}
 }
 
@@ -75,6 +70,23 @@ func bootWithWriter(t testing.TB, r *replicated, h *lab.Host) {
 	harness.EngineDocker(t, h, "start", r.writers[h].container)
 }
 
+// drainWithNewSlot has the primary hand over before a standby has looked at a slot that is being read.
+func drainWithNewSlot(t testing.TB, r *replicated, h *lab.Host) {
+	t.Helper()
+	_, err := r.sql(t, h, "SELECT pg_create_logical_replication_slot('late', 'test_decoding', failover => true)")
+	harness.Must(t, err)
+	const consume = `while psql -c "SELECT pg_logical_slot_get_changes('late', NULL, NULL)"; do sleep 1; done`
+	harness.EngineDocker(t, h, "exec", "--detach", r.ContainerOf(t, h, serverService), "sh", "-c", consume)
+	r.shoal(t, "node", "drain", "--wait", h.Name)
+}
+
+func activateAndDropSlot(t testing.TB, r *replicated, h *lab.Host) {
+	t.Helper()
+	r.shoal(t, "node", "activate", h.Name)
+	_, err := r.sql(t, r.awaitPrimary(t), "SELECT pg_drop_replication_slot('late')")
+	harness.Must(t, err)
+}
+
 // upgradeReplicated changes a parameter and the servers' passwords. The primary must hand over once.
 func upgradeReplicated(t testing.TB, r *replicated, _ *lab.Host) {
 	t.Helper()
@@ -105,7 +117,7 @@ func TestReplicatedDatabaseLosesNoCommit(t *testing.T) {
 	t.Run("ThreeHosts", func(t *testing.T) {
 		r := newReplicated(t, b)
 		exercise(t, r)
-		if !t.Failed() {
+		if tiertest.Full() && !t.Failed() {
 			harness.Must(t, os.Rename(r.bundle, bundle))
 			rows = loseAllHosts(t, r)
 		}
@@ -132,17 +144,19 @@ func exercise(t *testing.T, r *replicated) {
 		}
 	}
 	step("Slots", checkSlots)
+	if !tiertest.Full() {
+		step("PointInTime", func(t *testing.T, r *replicated) { restoreInPlace(t, r, r.dropLedger(t)) })
+		return
+	}
 	step("FailingArchive", failArchive)
 	step("DroppedTable", restoreDroppedTable)
 	step("Dump", restoreDump)
-	if tiertest.Full() {
-		step("BadParameter", refuseBadParameter)
-		step("PowerCut", cutAllPower)
-		step("MissedWAL", missWAL)
-		step("LostVolume", func(t *testing.T, r *replicated) { loseVolumes(t, r, r.awaitPrimary(t)) })
-		step("TwoLostVolumes", func(t *testing.T, r *replicated) { loseVolumes(t, r, harness.Others(r.Hosts(), r.awaitPrimary(t))...) })
-		step("AllLostVolumes", loseAllVolumes)
-	}
+	step("BadParameter", refuseBadParameter)
+	step("PowerCut", cutAllPower)
+	step("MissedWAL", missWAL)
+	step("LostVolume", func(t *testing.T, r *replicated) { loseVolumes(t, r, r.awaitPrimary(t)) })
+	step("TwoLostVolumes", func(t *testing.T, r *replicated) { loseVolumes(t, r, harness.Others(r.Hosts(), r.awaitPrimary(t))...) })
+	step("AllLostVolumes", loseAllVolumes)
 }
 
 // createFailoverSlot returns once both standbys have the slot.

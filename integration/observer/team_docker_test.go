@@ -28,21 +28,16 @@ func (j *journey) addColleague(t *testing.T) {
 	j.run(t, j.withCertificate()+"stack ls", "shop")
 }
 
-// moveToGit has the colleague hand the running shop to a source. The first commit lacks the admin's password, which is not in Git.
+// moveToGit has the colleague hand the running shop to a source. The variables are not in Git, and come from the stack.
 func (j *journey) moveToGit(t *testing.T) {
 	files, _ := j.try(t, "tar -cz --exclude '*.env' --exclude .gitignore shop | base64 -w0")
-	j.repository.Push(t, "shop", "echo "+harness.Quoted(files)+" | base64 -d | tar -xz --no-same-owner; echo DOMAIN="+shopDomain+" >shop/.env")
+	j.repository.Push(t, "shop", "echo "+harness.Quoted(files)+" | base64 -d | tar -xz --no-same-owner")
 	add := j.asHolder("colleague") + "git add --interval 5s --ca-file git.pem -c shop/compose.yaml --grant host:" + shopDomain + " shop " + j.gitURL + "/shop.git"
 	j.run(t, "! "+add, "compose.yaml:", "--grant build")
 	add += " --grant build"
-	j.run(t, "! "+add, "ADMIN_PASSWORD", "the source was not added")
-
-	encrypted := j.run(t, `age-keygen -o age.key 2>/dev/null; age --armor -r "$(age-keygen -y age.key)" shop/.env`)
-	j.repository.Push(t, "variables", "cd shop; echo "+harness.Quoted(encrypted)+` >production.env.age; echo ENV_FILE=production.env.age >>.env; cd ..`)
-	add += " --age-key age.key"
 	const readPassword = "shoal exec shop_web cat /run/secrets/db_password"
 	password := strings.TrimSpace(j.run(t, readPassword))
-	plan := j.run(t, add+" --dry-run", "shop_web")
+	plan := j.run(t, add+" --dry-run", "stack shop: no changes")
 	if strings.Contains(plan, password) || strings.Contains(plan, j.shop.client.adminPassword) {
 		t.Error("the plan has a password")
 	}
@@ -69,7 +64,7 @@ func (j *journey) removeColleague(t *testing.T) {
 	j.run(t, j.asHolder("pipeline")+"stack ls", "shop")
 }
 
-// changeSource adds a host name, for which the source needs a grant. It must still have its key.
+// changeSource adds a host name, for which the source needs a grant.
 func (j *journey) changeSource(t *testing.T) {
 	j.repository.Push(t, "second name", `sed -i 's/x-route: \(.*\)/x-route: ["\1", "`+wwwDomain+`:8000"]/' shop/compose.yaml`)
 	j.run(t, "! shoal git sync shop", "grant host:"+wwwDomain)

@@ -14,7 +14,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/load"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // lossless is the service that no request may miss while it changes.

@@ -15,7 +15,7 @@ const earlyHealthCompose = `services:
   db:
     image: web:1
     environment: {LISTEN_DELAY: 2s, VERSION: "$DB"}
-    healthcheck: {test: [CMD, /bin/web, check, "http://127.0.0.1:8080"], interval: "${INTERVAL:-1h}", retries: "${RETRIES:-1}"}
+    healthcheck: {test: [CMD, /bin/web, check, "http://127.0.0.1:8080"], interval: "$INTERVAL", retries: "$RETRIES"}
     deploy: {update_config: {monitor: 1ms}}
   app:
     image: web:1
@@ -74,7 +74,7 @@ func earlyHealthChecks(t *testing.T, s *harness.Site) {
 	harness.Must(t, os.WriteFile(filepath.Join(user.Dir, "compose.yaml"), []byte(earlyHealthCompose), 0o600))
 	const deploy = " shoal stack deploy --resolve-image never --wait-timeout 3m "
 	user.Expect(t, "DB=1 APP=1 INTERVAL=500ms RETRIES=100"+deploy+"early", 0)
-	user.Expect(t, "DB=2 APP=1"+deploy+"early", 0)
+	user.Expect(t, "DB=2 APP=1 INTERVAL=1h RETRIES=1"+deploy+"early", 0)
 	user.Expect(t, "shoal exec early_db /bin/web check http://127.0.0.1:8080", 0)
 
 	user.Expect(t, "DB=2 APP=2"+deploy+"--detach early", 0)

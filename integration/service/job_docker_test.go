@@ -18,7 +18,7 @@ import (
 	"shoal/cli/format"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 func scheduledJobs(t *testing.T, s *harness.Site) {

@@ -31,6 +31,7 @@ func TestTasks(t *testing.T) {
 	s.Alone(t, "Taints", taintsAndAffinity)
 	s.Alone(t, "Parts", taskParts)
 	s.Alone(t, "DockerSocket", dockerSocketInTasks)
+	s.Alone(t, "OneOff", oneOffServices) // last: it restarts an engine
 }
 
 // TestWorkloads runs its scenarios on three managers.

@@ -47,12 +47,16 @@ func partsDatabase(secretID string) api.ServiceSpec {
 		{Type: mount.TypeVolume, Source: "plain", Target: "/plain", VolumeOptions: &mount.VolumeOptions{Subpath: "a/b"}},
 	}
 	main.Secrets = []*swarm.SecretReference{{SecretID: secretID, SecretName: "password", File: &swarm.SecretReferenceFileTarget{Name: "/.shoal/password"}}}
-	setup := runspec.Container{Name: "setup", Spec: shellSpec("/scripts/setup.sh")}
-	setup.Mounts = []runspec.VolumeMount{{Volume: "scripts", Target: "/scripts"}, {Volume: "work", Target: "/scratch"}, {Volume: "data", Target: "/data"}}
+	setup := runspec.Container{
+		Name: "setup", Spec: shellSpec("/scripts/setup.sh"),
+		Mounts: []runspec.VolumeMount{{Volume: "scripts", Target: "/scripts"}, {Volume: "work", Target: "/scratch"}, {Volume: "data", Target: "/data"}},
+	}
 	wait := runspec.Container{Name: "wait", Spec: shellSpec("echo waiting; until timeout 1 wget -qO- http://peer:8080 >/dev/null; do sleep 0.2; done")}
-	proxy := runspec.Container{Name: "proxy", Spec: shellSpec("echo proxy runs; echo shared >/dev/shm/x; exec httpd -f -p 8081 -h /memory")}
-	proxy.Mounts = []runspec.VolumeMount{{Volume: "memory", Target: "/memory"}, {Volume: "data", Target: "/logs", Subpath: "logs"}}
-	proxy.Probes = &runspec.Probes{Readiness: &runspec.Probe{TCP: &runspec.TCPProbe{Port: 8081}, Period: 200 * time.Millisecond}}
+	proxy := runspec.Container{
+		Name: "proxy", Spec: shellSpec("echo proxy runs; echo shared >/dev/shm/x; exec httpd -f -p 8081 -h /memory"),
+		Mounts: []runspec.VolumeMount{{Volume: "memory", Target: "/memory"}, {Volume: "data", Target: "/logs", Subpath: "logs"}},
+		Probes: &runspec.Probes{Readiness: &runspec.Probe{TCP: &runspec.TCPProbe{Port: 8081}, Period: 200 * time.Millisecond}},
+	}
 	const script = "#!/bin/sh\nset -e\necho setup runs\necho $(hostname -f) $(hostname -i) >>/scratch/db.conf\nmkdir -m 700 /data/db-0\n"
 	lookup := runspec.Container{Name: "lookup", Spec: swarm.ContainerSpec{Image: harness.Image, Command: []string{"/bin/web", "lookup", "db-0.peers"}}}
 	spec := partsService("db", main, &runspec.Spec{
@@ -65,21 +69,19 @@ func partsDatabase(secretID string) api.ServiceSpec {
 			{Name: "scripts", Directory: &runspec.Directory{Files: []runspec.File{{Path: "setup.sh", Mode: 0o755, Content: script}}}},
 			{Name: "keys", Directory: &runspec.Directory{Files: []runspec.File{{Path: "tls/key", Mode: 0o400, Secret: "/.shoal/password"}}}},
 		},
-		Features: runspec.Features{
-			NonRoot: true, ExpandArgs: true,
-			Env: []runspec.EnvVar{
-				{Name: "PASSWORD", Secret: "/.shoal/password"},
-				{Name: "NAME", Field: runspec.FieldTaskHostname},
-				{Name: "IP", Field: runspec.FieldTaskIP},
-				{Name: "NODE", Field: runspec.FieldNodeIP},
-				{Name: "URL", Value: "db://$(PASSWORD)@$(NAME)"},
-			},
-			Mounts: []runspec.VolumeMount{
-				{Volume: "data", Target: "/var/lib/db", Subpath: "$(NAME)", ExpandSubpath: true},
-				{Volume: "keys", Target: "/usr/share"},
-				{Volume: "work", Target: "/usr/share/db.conf", Subpath: "db.conf"},
-				{Volume: "memory", Target: "/memory"},
-			},
+		NonRoot: true, ExpandArgs: true,
+		Env: []runspec.EnvVar{
+			{Name: "PASSWORD", Secret: "/.shoal/password"},
+			{Name: "NAME", Field: runspec.FieldTaskHostname},
+			{Name: "IP", Field: runspec.FieldTaskIP},
+			{Name: "NODE", Field: runspec.FieldNodeIP},
+			{Name: "URL", Value: "db://$(PASSWORD)@$(NAME)"},
+		},
+		Mounts: []runspec.VolumeMount{
+			{Volume: "data", Target: "/var/lib/db", Subpath: "$(NAME)", ExpandSubpath: true},
+			{Volume: "keys", Target: "/usr/share"},
+			{Volume: "work", Target: "/usr/share/db.conf", Subpath: "db.conf"},
+			{Volume: "memory", Target: "/memory"},
 		},
 	})
 	spec.Endpoints = []api.Endpoint{{Name: "peers", Headless: true, PublishNotReady: true}}
@@ -99,7 +101,7 @@ func taskParts(t *testing.T, s *harness.Site) {
 	}
 	harness.Shoal(t, h1, "network", "create", "-d", "overlay", "back")
 	harness.Must(t, client.CreateClaim(t.Context(), volumespec.Claim{Name: "data", Access: volumespec.SingleWriter}))
-	secret, err := client.SecretCreate(t.Context(), swarm.SecretSpec{Annotations: swarm.Annotations{Name: "password"}, Data: []byte("hunter2")})
+	secret, err := client.SecretCreate(t.Context(), swarm.SecretSpec{Name: "password", Data: []byte("hunter2")})
 	harness.Must(t, err)
 	_, err = h2.Run(t.Context(), "mkdir", "-p", harness.EngineDocker(t, h2, "volume", "inspect", "-f", "{{.Mountpoint}}", harness.EngineDocker(t, h2, "volume", "create", "plain"))+"/a/b")
 	harness.Must(t, err)

@@ -16,7 +16,7 @@ import (
 
 	"shoal/api/autoscale"
 	"shoal/api/usage"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/manager"
 	"shoal/raftstore/state"
 )
@@ -139,7 +139,7 @@ func TestAutoscalerUnderLeaderKills(t *testing.T) {
 	rounds := campaign(t, "SIM_ROUNDS", 2, 50)
 	with(t, size{managers: 3, workers: 2}, func(t *testing.T, w *world) {
 		w.step()
-		r := &scalingRun{world: w, scalingLedger: scalingLedger{needed: map[int]time.Time{}}}
+		r := &scalingRun{world: w, needed: map[int]time.Time{}}
 		for _, name := range []string{"w1", "w2"} {
 			defer w.serveUsage(t, w.workers[name], &r.perTask)()
 		}

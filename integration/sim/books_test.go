@@ -7,7 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/raftstore/state"
 )
 

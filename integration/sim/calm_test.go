@@ -6,8 +6,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/manager/dispatcher"
-	"shoal/manager/orchestrator/restart"
+	"shoal/manager/task/dispatcher"
+	"shoal/manager/task/orchestrator/restart"
 )
 
 const (

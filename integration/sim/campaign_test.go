@@ -11,7 +11,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 // campaign is a count for make test, and the one of the goal where SHOAL_CHAOS is

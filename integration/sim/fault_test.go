@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/limit"
-	"shoal/internal/taskstate"
 )
 
 // faults are what goes wrong beside crashes and cut links: see acts.
@@ -138,7 +138,7 @@ func (w *worker) lie(how string) {
 	case "ahead":
 		up.Applied = 1 << 60
 	case "hello":
-		up.Hello = &assignment.Hello{Version: assignment.Version, Boot: "another", Index: 1 << 60}
+		up.Hello = &assignment.Hello{Version: assignment.Version, Capabilities: assignment.Capabilities(), Boot: "another", Index: 1 << 60}
 	case "garbage":
 		_, _ = w.stream.Write([]byte("{\"statuses\":[{\x00\n\n{}}\n")) // as in send
 		return

@@ -13,7 +13,6 @@ import (
 
 	types "shoal/api"
 	"shoal/api/stackspec"
-	"shoal/manager/api"
 	"shoal/raftstore/state"
 )
 
@@ -38,7 +37,7 @@ func (u *users) set(name string) {
 	u.on(name, func() {
 		key := u.key()
 		data := []byte(name + " is " + strconv.Itoa(key))
-		var next api.ValueSet
+		var next types.ValueSet
 		err := u.askAs(key, http.MethodPost, "/shoal/v1"+list(name)+"/"+name+"/set", struct{ Data []byte }{data}, &next)
 		var refused *refusal
 		if errors.As(err, &refused) && refused.status == http.StatusNotFound {
@@ -97,7 +96,7 @@ func (u *users) deploy(stack, image, replicas string) {
 	s := stackspec.Spec{
 		Services: []stackspec.Service{
 			{ServiceSpec: specOf(db, imageGood, "1", options)},
-			{ServiceSpec: specOf(web, image, replicas, append(options, "start-first")), Settings: types.Settings{DependsOn: []types.Dependency{{Service: db, Condition: types.Started}}}},
+			{ServiceSpec: specOf(web, image, replicas, append(options, "start-first")), DependsOn: []types.Dependency{{Service: db, Condition: types.Started}}},
 		},
 		Networks: []network.CreateRequest{{Name: net, CreateOptions: network.CreateOptions{Driver: "overlay"}}},
 		Secrets:  []swarm.SecretSpec{{Annotations: swarm.Annotations{Name: stack + "_key"}, Data: []byte("key for " + image)}},

@@ -17,9 +17,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager"
-	"shoal/manager/ca"
+	"shoal/manager/controller/ca"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager"
 	"shoal/raftstore"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/taskstate"
-	"shoal/manager/dispatcher"
+	"shoal/core/taskstate"
+	"shoal/manager/task/dispatcher"
 	"shoal/raftstore/state"
 )
 

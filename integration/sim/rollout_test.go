@@ -9,8 +9,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/taskstate"
-	"shoal/manager/orchestrator/update"
+	"shoal/core/taskstate"
+	"shoal/manager/task/orchestrator/update"
 	"shoal/raftstore/state"
 )
 

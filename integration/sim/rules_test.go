@@ -9,8 +9,8 @@ import (
 	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

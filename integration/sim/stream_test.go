@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"sync/atomic"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // stream is one session as the manager's handler sees it, request and response

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 )
 
 // mood is how a machine treats its tasks.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/route"
-	"shoal/manager/api"
 	"shoal/manager/authz"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
 	"shoal/api/volumespec"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 )
 
 // disks records where each slot has written, as seen by the machines and not by the managers.
@@ -78,7 +78,7 @@ func (w *world) abandonVolumes() {
 func TestVolumeInvariantsDetectViolations(t *testing.T) {
 	spec := &assignment.Spec{Task: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Mounts: volumeMounts("db")}}}
 	task := func(id string) *job {
-		return &job{Task: assignment.Task{ID: id, ServiceName: "db", Slot: 1, Spec: spec, Status: taskstate.Status{State: taskstate.Running}}}
+		return &job{ID: id, ServiceName: "db", Slot: 1, Spec: spec, Status: taskstate.Status{State: taskstate.Running}}
 	}
 	d, first := newDisks(), task("a")
 	expect := func(err error, rule string) {

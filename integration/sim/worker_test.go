@@ -9,8 +9,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 )
 
 const (
@@ -189,7 +189,7 @@ func (w *worker) connect(now time.Time) {
 	w.heard, w.specs, w.seq = now, map[string]assignment.Spec{}, 0
 	w.stream = w.world.net.session(l, h.name, w.name, w.session, func() { w.reached(h.name) })
 	hello := &assignment.Hello{
-		Peers:   w.known.PeersSum(),
+		Peers: w.known.PeersSum(), Capabilities: assignment.Capabilities(),
 		Version: assignment.Version, Boot: w.name + "-" + strconv.Itoa(w.boots), Addr: w.world.addr(w.name), Index: w.index, Description: describe(w.name),
 	}
 	for id := range w.tasks {

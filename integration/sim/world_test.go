@@ -15,7 +15,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"golang.org/x/sync/errgroup"
 
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 )
 
 var errNoLeader = errors.New("no manager leads")

@@ -13,8 +13,8 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
-	"shoal/internal/acmetest"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/acmetest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestTutorial follows the first guide on three fresh hosts without systemd, from a fourth, and then deploys the example of make demo.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // atOnce is how many stacks are deployed together. More would starve the other tests with their health checks.

@@ -10,10 +10,12 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab/debian"
+	"shoal/internal/test/tiertest"
 )
 
 // django releases an application from a pipeline whose token is limited to its stack.
 func django(t *testing.T, s *harness.Site) {
+	tiertest.FullOnly(t)
 	harness.Available(t, s.LoadDebianImages(t.Context(), debian.PostgreSQL(), debian.Django()))
 	admin := harness.User{Host: s.Host(1), Dir: t.TempDir()}
 	harness.Must(t, os.CopyFS(admin.Dir, os.DirFS("testdata/django")))

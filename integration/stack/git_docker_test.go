@@ -16,7 +16,7 @@ import (
 	"shoal/api/notify"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 const gitCompose = `cat >compose.yaml <<END
@@ -268,8 +268,7 @@ func TestGitWaitsForAnImage(t *testing.T) {
 	admin.Expect(t, "shoal git sync shop", 1, "is deployed again when a registry has "+s.Repo+":2")
 	pushImage(":2")
 	harness.AwaitOutput(t, admin.Host, "git ls --format {{.Commit}}:{{.Status}}", commit+":deployed")
-	admin.Expect(t, "shoal git ls", 0, "shop_old is no longer in the files")
-	admin.Expect(t, "shoal git update --prune shop && ! shoal service inspect shop_old", 0)
+	admin.Expect(t, "! shoal service inspect shop_old", 0)
 }
 
 // TestGitSourceSurvivesItsHost pushes a rename while the host of the source's task is off.

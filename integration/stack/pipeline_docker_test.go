@@ -28,7 +28,7 @@ func pipeline(t *testing.T, s *harness.Site) {
 	run("DOCKER_HOST=unix://$PWD/none.sock shoal stack deploy piped", 1, "your own Docker Engine")
 	upload := `curl -sS --cacert ca.pem -H "Authorization: Bearer $SHOAL_TOKEN" -d text https://%s:2377/shoal/v1/images/upload?name=web`
 	run("shoal ca show >ca.pem && "+fmt.Sprintf(upload, s.Host(1).Addr), 0, "no complete image")
-	run("MODE=rw shoal stack plan piped", 1, "compose.yaml:5", "configs:")
+	run("MODE=rw shoal stack plan piped", 1, "compose.yaml:5", "add :ro")
 	run("shoal stack deploy piped", 0, "uploading image")
 	run("echo host >settings; "+cat+"/settings", 0, "shipped") // the hosts share this directory
 	run("echo shipped >settings; echo second >version; shoal stack deploy --no-build piped", 0, "no changes")

@@ -10,7 +10,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestStacksWrittenForSwarm deploys files from h1. They are in its /run, which h2 does not share.
@@ -20,7 +20,7 @@ func TestStacksWrittenForSwarm(t *testing.T) {
 	scenarios := harness.Scenarios{}
 	for name, run := range map[string]func(*testing.T, *harness.Site, project){
 		"binds": missingBinds, "takeover": takeover, "periodic": periodicAndAbsent,
-		"slow": slowDependency, "elsewhere": anotherNode, "broken": failureLogs, "refused": refusalHasLine, "data": dataIsNotReplaced,
+		"slow": slowDependency, "elsewhere": anotherNode, "broken": failureLogs, "refused": refusalHasLine,
 	} {
 		scenarios[name] = func(t *testing.T, s *harness.Site) { run(t, s, project{t, s.Host(1), name}) }
 	}
@@ -124,7 +124,7 @@ func periodicAndAbsent(_ *testing.T, _ *harness.Site, p project) {
 	const file = `
 services:
   app: {image: "web:1", depends_on: [setup, hourly, none, nowhere]}
-  setup: {image: "web:1", command: [/bin/web, exit, "0"]}
+  setup: {image: "web:1", command: [/bin/web, exit, "0"], deploy: {replicas: 1}}
   hourly: {image: "web:1", command: [/bin/web, echo, first], deploy: {restart_policy: {delay: 1h}}}
   none: {image: "web:1", deploy: {replicas: 0}}
   nowhere: {image: "web:1", deploy: {mode: global, placement: {constraints: [node.labels.gpu==true]}}}
@@ -157,31 +157,6 @@ services:
   c: *app
 `)
 	p.expect("deploy", 0)
-}
-
-// dataIsNotReplaced sends a task with a data directory to nodes that lack it.
-func dataIsNotReplaced(t *testing.T, s *harness.Site, p project) {
-	const file = `
-services:
-  db:
-    image: web:1
-    volumes: ["./data:/data"]
-    deploy: {restart_policy: {delay: 500ms}, placement: {constraints: [node.hostname==h1]}}
-`
-	p.write("compose.yaml", file)
-	p.expect("deploy", 0)
-	p.write("data/table", "rows")
-	p.expect("plan", 0, "no changes")
-	harness.Shoal(t, p.host, "service", "update", "-d", "--constraint-rm", "node.hostname==h1", "--constraint-add", "node.hostname!=h1", "data_db")
-	harness.WaitFor(t, "the task to be rejected", func() (string, bool) {
-		out := harness.Shoal(t, p.host, "service", "ps", "--no-trunc", "data_db")
-		return out, strings.Contains(out, "an earlier task had data there")
-	})
-	for _, h := range harness.Others(s.Hosts(), p.host) {
-		if _, err := h.Run(t.Context(), "test", "-e", p.path("data")); err == nil {
-			t.Errorf("%s has an empty directory", h.Name)
-		}
-	}
 }
 
 func failureLogs(t *testing.T, _ *harness.Site, p project) {

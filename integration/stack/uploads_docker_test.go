@@ -3,22 +3,21 @@
 package stack
 
 import (
-	"fmt"
 	"testing"
 
 	"shoal/integration/harness"
 )
 
-// uploads follows the advice about a volume that scaling has split, and reads an earlier file from every replica.
+// uploads scales a service with a plain volume, and reads an earlier file from every replica.
 func uploads(t *testing.T, s *harness.Site) {
 	const file = `
 services:
   web:
     image: web:1
     volumes: ["files:/data"]
-    deploy: {replicas: %d, update_config: {monitor: 1s}}
+    deploy: {update_config: {monitor: 1s}}
 volumes:
-  files: %s
+  files:
 `
 	p := project{t, s.Host(1), "uploads"}
 	typed := func(line string) string {
@@ -27,15 +26,12 @@ volumes:
 		harness.Must(t, err)
 		return out
 	}
-	p.write("compose.yaml", fmt.Sprintf(file, 1, ""))
+	p.write("compose.yaml", file)
 	p.write("photo", "a photo")
 	typed("shoal deploy uploads && shoal cp photo uploads_web:/data/photo")
 	harness.Contains(t, typed("shoal exec uploads_web cat /dev/stdin <photo"), "a photo")
-	harness.Contains(t, typed("shoal service scale uploads_web=3 2>&1"), "is not shared between nodes", "x-claim: {}")
-
-	p.write("compose.yaml", fmt.Sprintf(file, 3, "{x-claim: {}}"))
+	typed("shoal service scale uploads_web=3")
 	typed("truncate -s 20M unread && for i in 1 2 3; do shoal exec uploads_web.$i cat /dev/null <unread || exit; done")
-	typed("shoal deploy uploads 2>&1 | grep '^ *shoal ' >advice && sh -e advice && shoal deploy uploads")
 	for _, replica := range []string{"1", "2", "3"} {
 		harness.Contains(t, typed("shoal exec uploads_web."+replica+" cat /data/photo"), "a photo")
 	}

@@ -30,7 +30,7 @@ func BenchmarkGoodDeploy(b *testing.B) {
 		deploy("")
 		return harness.Way{Name: name, Measure: deploy}
 	}
-	figures := harness.Interleave(b, 0, way("released", releasedProgram(b, level4Release)), way("current", harness.ShoalBin(b)))
+	figures := harness.Interleave(b, 0, way("released", releasedProgram(b, lastRelease)), way("current", harness.ShoalBin(b)))
 	figures.Report(b, 1, "ms")
 	b.ReportMetric(figures.Ratio("current", "released"), "current/released")
 }

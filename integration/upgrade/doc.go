@@ -1,2 +1,2 @@
-// Package upgrade tests upgrades from each release, and the migration from Swarm, on real engines.
+// Package upgrade tests upgrades, and the migration from Swarm, on real engines.
 package upgrade

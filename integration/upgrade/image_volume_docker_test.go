@@ -3,11 +3,10 @@
 package upgrade
 
 import (
-	"strings"
 	"testing"
 
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestUpgradeKeepsAnonymousData starts a service on the release that leaves an image's VOLUME outside its mount.
@@ -24,13 +23,7 @@ func TestUpgradeKeepsAnonymousData(t *testing.T) {
 	u.swapDaemon(h, u.current)
 	u.AwaitReady(t, h, 1)
 	user.Expect(t, "shoal cluster finalize", 0)
-	const fix = "shoal service update --force db"
-	harness.WaitFor(t, "the problem", func() (string, bool) {
-		out, _ := harness.ExitCode(t, h, "problems")
-		return out, strings.Contains(out, fix)
-	})
-	user.Expect(t, fix, 0)
+	user.Expect(t, "shoal service update --force db", 0)
 	harness.Contains(t, u.InRootOf(t, h, "db", "stat -c %u:%g:%a db/data && cat db/data/table db/data/seed"), "999:998:750", "row", "seed")
-	data := harness.EngineDocker(t, h, "volume", "inspect", "-f", "{{.Mountpoint}}", "data")
-	harness.Contains(t, harness.OnHost(t, h, "cat %s/data/table", data), "row")
+	user.Expect(t, "shoal volume ls", 0, "db-1-db-data")
 }

@@ -23,7 +23,7 @@ type vault struct {
 func (u *statefulUpgrade) installVault() *vault {
 	chart, err := filepath.Abs("testdata/vault")
 	harness.Must(u.t, err)
-	u.run("app install vault -d --resolve-image never --ignore-kind NetworkPolicy " + chart)
+	u.run("app install vault -d --resolve-image never " + chart)
 	return &vault{statefulUpgrade: u, chart: chart}
 }
 
@@ -51,7 +51,7 @@ func (v *vault) servedPasswords() (found string) {
 }
 
 func (v *vault) runningContainers() (list string) {
-	for _, h := range v.Hosts()[1:] {
+	for _, h := range v.Hosts()[1:3] {
 		list += harness.OnHost(v.t, h, "docker inspect -f '{{.Name}} {{.State.StartedAt}}' $(docker ps -qf name=vault_) | sort")
 	}
 	return list
@@ -64,25 +64,27 @@ func (v *vault) checkPasswords() {
 	}
 }
 
-// checkUntouched verifies that the original containers run, without the policy.
+// checkUntouched verifies that the original containers run, and that the policy is enforced.
 func (v *vault) checkUntouched() {
 	v.t.Helper()
 	v.checkPasswords()
-	v.client().Reaches(v.t, v.server(8081), "hello")
+	v.checkPolicy()
 	if got := v.runningContainers(); got != v.containers {
 		v.t.Errorf("the containers changed from\n%s\nto\n%s", v.containers, got)
 	}
 }
 
-// checkUpgrade verifies that the next upgrade announces the policy and enforces it.
-func (v *vault) checkUpgrade() {
-	user, command := harness.User{Host: v.via, Dir: v.chart}, "shoal app upgrade vault . --resolve-image never"
-	user.Expect(v.t, command+" --dry-run", 0, "service vault_server gets a network policy")
-	v.checkUntouched()
-	user.Expect(v.t, command, 0)
-	v.checkPasswords()
-	user.Expect(v.t, "shoal exec vault_server /bin/web get http://127.0.0.1:8081/", 0, "hello")
+func (v *vault) checkPolicy() {
+	v.t.Helper()
+	harness.Contains(v.t, v.run("exec vault_server /bin/web get http://127.0.0.1:8081/"), "hello")
 	if v.client().Accepts(v.server(8081)) {
-		v.t.Error("the policy is not enforced after the upgrade of the release")
+		v.t.Error("the policy of the chart is not enforced")
 	}
+}
+
+// checkUpgrade verifies that the next upgrade of the chart keeps the generated passwords and the policy.
+func (v *vault) checkUpgrade() {
+	v.run("app upgrade vault --resolve-image never " + v.chart)
+	v.checkPasswords()
+	v.checkPolicy()
 }

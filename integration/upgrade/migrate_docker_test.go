@@ -17,7 +17,7 @@ import (
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
 	"shoal/internal/backoff"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // psql prints a row only after its commit, so /tmp/acked lists the acknowledged ones.
@@ -46,6 +46,7 @@ func TestMigrateFromSwarm(t *testing.T) {
 	if out, err := harness.TryDocker(t, h1, "network", "rm", "shop_back"); err == nil || strings.Contains(harness.Docker(t, h1, "network", "ls"), "shop_") {
 		t.Fatalf("shoal's socket shows Swarm's networks: %s", out)
 	}
+	d.checkAnonymousDataIsRefused(t, migrate)
 	plan := harness.Shoal(t, h1, append(migrate, "--dry-run")...)
 	if !strings.HasSuffix(plan, "Move together: shop_api, shop_db, shop_web\n\nDifferences:\n  network shop_default: gets a new subnet") {
 		t.Errorf("plan: %s", plan)
@@ -131,6 +132,26 @@ func (d *migration) formBesideSwarm(t *testing.T) {
 		harness.Shoal(t, h, "join", "--token", harness.Shoal(t, h1, "join-token", "-q", "worker"), "--advertise-addr", h.Addr, net.JoinHostPort(h1.Addr, "2378"))
 	}
 	d.AwaitReady(t, h1, 3)
+}
+
+// checkAnonymousDataIsRefused uses a service on another host than the command's, and removes it.
+func (d *migration) checkAnonymousDataIsRefused(t *testing.T, migrate []string) {
+	t.Helper()
+	h1 := d.Host(1)
+	h2 := d.Host(2)
+	harness.EngineDocker(t, h1, "service", "create", "-q", "--no-resolve-image", "--name", "notes", "--update-monitor", "100ms",
+		"--constraint", "node.hostname==h2", "--mount", "target=/data", harness.Image)
+	harness.Shoal(t, h1, append(migrate, "--dry-run", "notes")...)
+
+	id := harness.EngineDocker(t, h2, "ps", "-q", "--filter", "name=notes")
+	dir := harness.EngineDocker(t, h2, "inspect", "--format", "{{(index .Mounts 0).Source}}", id)
+	harness.OnHost(t, h2, "echo kept >%s/note", dir)
+	out, code := harness.ExitCode(t, h1, append(migrate, "--yes", "notes")...)
+	if code != 1 || !strings.Contains(out, "copy "+dir+" on h2 to a named volume") {
+		t.Errorf("a migration of data in an anonymous volume exits with %d: %s", code, out)
+	}
+	harness.OnHost(t, h2, "grep -q kept %s/note", dir)
+	harness.EngineDocker(t, h1, "service", "rm", "notes")
 }
 
 func (d *migration) checkMigrated(t *testing.T) {

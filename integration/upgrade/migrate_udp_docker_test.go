@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestMigrationKeepsUDPClients has clients that keep their socket through a migration and its rollback.

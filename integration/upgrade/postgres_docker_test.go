@@ -11,16 +11,16 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
-// TestUpgradeKeepsReplicatedDatabase installs the chart postgres-ha of the level 4 release, and upgrades shoal and then the chart.
+// TestUpgradeKeepsReplicatedDatabase installs the chart postgres-ha of the last release, and upgrades shoal and then the chart.
 func TestUpgradeKeepsReplicatedDatabase(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
 	base, err := debian.Patroni().Install(t.Context())
 	harness.Available(t, err)
-	u := newReleasedCluster(t, level4Release, 3, 1, lab.HostConfig{Engine: "newest"})
+	u := newReleasedCluster(t, lastRelease, 3, 1, lab.HostConfig{Engine: "newest"})
 	manager := u.Host(1)
 	harness.EngineDocker(t, manager, "import", filepath.Join(base, "rootfs.tar"), "debian:13-slim")
 	u.cli(u.released, manager, "app install db "+u.bundleDatabase(u.released, filepath.Dir(u.released)))
@@ -40,9 +40,9 @@ func TestUpgradeKeepsReplicatedDatabase(t *testing.T) {
 		u.swapDaemon(h, u.current)
 		u.AwaitReady(t, manager, 3)
 	}
-	u.cli(u.current, manager, "cluster finalize")
+	u.finalize()
 	u.cli(u.current, manager, "volume snapshot create db_postgres-ha-backup released")
-	u.cli(u.current, manager, "app upgrade --reuse-values --set parameters.max_connections=101 db "+u.bundleDatabase(u.current, "../.."))
+	u.cli(u.current, manager, "app upgrade --reuse-values --set image=postgres-ha:1.2.0,parameters.max_connections=101 db "+u.bundleDatabase(u.current, "../.."))
 	insert("upgraded")
 	query("SHOW max_connections", "101")
 	query("SELECT string_agg(name, ' ' ORDER BY name) FROM steps", "h1 h2 h3 upgraded")

@@ -18,8 +18,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/load"
-	"shoal/internal/tiertest"
-	"shoal/raftstore/state"
+	"shoal/internal/test/tiertest"
 )
 
 // largeStack has a route, a published port and an overlay network. It takes the version and the number of replicas.
@@ -34,7 +33,7 @@ const largeStack = `services:
       update_config: {parallelism: 3, order: start-first, monitor: 1s}
 `
 
-// largeCluster has three managers, and starts on the level 4 release.
+// largeCluster has three managers, and starts on the last release.
 type largeCluster struct {
 	*upgrade
 	replicas int
@@ -46,7 +45,7 @@ func TestThirtyHosts(t *testing.T) {
 	tiertest.FullOnly(t)
 	const managers = 3
 	hosts := harness.Setting(t, "SHOAL_HOSTS", 30)
-	c := &largeCluster{upgrade: newReleasedCluster(t, level4Release, hosts, managers, lab.HostConfig{Engine: "newest"}), replicas: hosts}
+	c := &largeCluster{upgrade: newReleasedCluster(t, lastRelease, hosts, managers, lab.HostConfig{Engine: "newest"}), replicas: hosts}
 	c.deploy(c.released, 1)
 	tasks := harness.TaskIDs(c.converged())
 
@@ -93,7 +92,7 @@ func (c *largeCluster) upgradeAll() {
 		})
 	}
 	c.AwaitReady(c.t, c.manager(), len(c.Hosts()))
-	harness.Contains(c.t, c.cli(c.current, c.manager(), "cluster finalize"), fmt.Sprint("feature level ", state.Level))
+	c.finalize()
 }
 
 // underRequests runs a step while the route and the published port get requests through every running host.

@@ -16,7 +16,7 @@ import (
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
 	labvm "shoal/integration/lab/vm"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 const (

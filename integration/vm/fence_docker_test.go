@@ -14,7 +14,7 @@ import (
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
 	labvm "shoal/integration/lab/vm"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestFenceOnNFS has two machines, because the lab's kernel may lack NFS. The first exports a volume, and takes it over

@@ -9,7 +9,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	labvm "shoal/integration/lab/vm"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // listFlows prints the UDP flows of the host and of Swarm's load balancer.

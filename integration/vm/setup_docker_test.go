@@ -14,7 +14,7 @@ import (
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
 	labvm "shoal/integration/lab/vm"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestCreateFromNoDocker gives `cluster create` a machine without Docker, whose mirror is the test process.

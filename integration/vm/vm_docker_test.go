@@ -5,7 +5,7 @@ package vm
 import (
 	"testing"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestStockHost runs its scenarios in order on one machine, because a boot is slow.

@@ -21,12 +21,12 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/pki"
-	"shoal/internal/tiertest"
+	"shoal/internal/net/pki"
+	"shoal/internal/test/tiertest"
 	"shoal/manager"
 	"shoal/node/statedir"
 )
@@ -121,7 +121,7 @@ func TestVolumeAgents(t *testing.T) {
 		return filepath.Join(h.Dir, "docker/shoal-volumes", l.ID, "data/f")
 	}
 
-	from := volumespec.Location{ID: "from", NodeID: hostCredential(t, h2).Identity().NodeID, Storage: volumespec.Storage{Driver: volumespec.Directory}}
+	from := volumespec.Location{ID: "from", NodeID: hostCredential(t, h2).Identity().NodeID, Driver: volumespec.Directory}
 	to := volumespec.Location{ID: "to", Storage: from.Storage}
 	ok(errors.Join(source.Create(ctx, from), os.WriteFile(file(h2, from), []byte("rows"), 0o600)))
 	ticket, err := source.Export(ctx, volumerpc.ExportRequest{Location: from, NodeID: hostCredential(t, h3).Identity().NodeID})
@@ -139,7 +139,7 @@ func TestVolumeAgents(t *testing.T) {
 		t.Errorf("called by a worker: %v", err)
 	}
 
-	l := volumespec.Location{ID: "p", EngineName: "p", Storage: volumespec.Storage{Driver: volumespec.Plugin, Plugin: "dirs", Options: map[string]string{"dir": "a"}}}
+	l := volumespec.Location{ID: "p", EngineName: "p", Driver: volumespec.Plugin, Plugin: "dirs", Options: map[string]string{"dir": "a"}}
 	expect := func(when string, examined, exists bool) volumerpc.Inventory {
 		t.Helper()
 		inventory, err := source.Inventory(ctx, volumerpc.InventoryRequest{Locations: []volumespec.Location{l}})

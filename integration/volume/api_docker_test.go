@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // TestVolumeClients manages claims with the stock docker CLI and with compose files.

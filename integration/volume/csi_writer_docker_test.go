@@ -30,6 +30,7 @@ services:
         until [ "$$stopping" ]; do write $$(cat /proc/sys/kernel/random/uuid); sleep 0.1; done
         sleep 1; write stopped
     volumes: ["data:/data", "%s:/out"]
+    labels: {shoal.volume.on-node-loss: empty} # for /out, which all hosts of the lab have
     deploy: {update_config: {monitor: 1ms}}
 volumes:
   data: {x-claim: {class: cloud, size: 320M, access: single-writer}}

@@ -19,6 +19,7 @@ func TestDatabaseSurvivesCombinedOperations(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, 1)
 	_ = t.Run("Move", d.updateAndMove) && // each step continues from the one before
+		t.Run("Prune", d.pruneWhileStopped) &&
 		t.Run("Snapshot", d.restoreSnapshot) &&
 		t.Run("Rename", d.rename) &&
 		t.Run("StandbyAndClusterRestore", d.restoreAfterPromotion) &&
@@ -29,6 +30,15 @@ func (d *database) updateAndMove(t *testing.T) {
 	d.deploy(t, "VERSION=2", "ORDER=start-first")
 	d.drainWithData(t)
 	d.checkComplete(t, "a start-first update and a drain with data")
+}
+
+func (d *database) pruneWhileStopped(t *testing.T) {
+	source, _ := d.hosts(t)
+	harness.Shoal(t, d.Host(1), "service", "scale", dbService+"=0")
+	d.AwaitEmpty(t, dbService)
+	prune(t, source)
+	harness.Shoal(t, d.Host(1), "service", "scale", dbService+"=1")
+	d.checkComplete(t, "a prune at 0 replicas")
 }
 
 // rename prunes a server that keeps serving its open connections after SIGTERM.

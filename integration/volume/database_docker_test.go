@@ -39,7 +39,7 @@ wait`
 
 func newDatabaseSite(t testing.TB, managers int, files ...string) *database {
 	t.Helper()
-	d := &database{Ledger: harness.Ledger{Site: harness.FormSite(t, 3, managers)}, files: append([]string{"compose.yaml"}, files...)}
+	d := &database{Site: harness.FormSite(t, 3, managers), files: append([]string{"compose.yaml"}, files...)}
 	d.prepareHosts(t)
 	return d
 }

@@ -10,7 +10,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // awaitFailoverReady returns the number of acknowledged rows that a failover must keep from now on.

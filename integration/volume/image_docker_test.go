@@ -4,33 +4,42 @@ package volume
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
+	"shoal/internal/test/tiertest"
 )
 
 // TestImageVolumes runs on an engine without subpaths, and on the newest.
 func TestImageVolumes(t *testing.T) {
 	t.Parallel()
-	s := harness.FormSite(t, 2, 1, lab.HostConfig{Engine: "installed"}, lab.HostConfig{Engine: "newest"})
+	s := harness.FormSite(t, 3, 1, lab.HostConfig{Engine: "installed"}, lab.HostConfig{Engine: "newest"})
 	scenarios := harness.Scenarios{}
-	for _, h := range s.Hosts() {
+	hosts := s.Hosts()[:2]
+	if !tiertest.Full() {
+		hosts = hosts[1:]
+	}
+	for _, h := range hosts {
 		harness.BuildVolumeImage(t, h)
 		on := func(scenario func(*testing.T, imageStack), name string) {
 			scenarios[name+"-"+h.Name] = func(t *testing.T, s *harness.Site) { scenario(t, imageStack{s, h, name + h.Name, "/db/data/seed"}) }
 		}
 		on(volumeBelowIsKept, "below")
-		on(volumeOutsideIsReported("/db/data/old"), "above")
-		on(sharedVolumeGoesToTheTrash, "shared")
+		on(volumeOutsideIsTracked("/db/data/old"), "above")
+		on(volumeBelowASharedOneIsTracked, "shared")
 	}
 	scenarios["beside"] = func(t *testing.T, s *harness.Site) {
-		volumeOutsideIsReported("/data")(t, imageStack{s, s.Host(2), "beside", "/db/data/seed"})
+		volumeOutsideIsTracked("/data")(t, imageStack{s, s.Host(2), "beside", "/db/data/seed"})
 	}
+	prepareDefaults(t, s)
+	maps.Copy(scenarios, harness.Scenarios{"NoVolumesKey": withoutVolumesKey, "ProjectDirectory": projectDirectory, "CodeInAVolume": codeInAVolume})
+	scenarios["NewDatabaseWithReplicas"] = newDatabaseWithReplicas
 	s.Parallel(t, scenarios)
+	t.Run("GoodCases", func(t *testing.T) { goodCases(t, s) })
 }
 
 // imageStack has the service "db" with harness.VolumeImage, and the volume "data".
@@ -89,44 +98,35 @@ func volumeBelowIsKept(t *testing.T, s imageStack) {
 	s.shoal(t, "volume backup "+s.name+"_data --repo "+s.name)
 	s.shoal(t, "volume verify --start "+s.name+"_data --repo "+s.name)
 	out += s.shoal(t, "volume ls --trash")
-	if strings.Contains(out, "outside volume") || regexp.MustCompile(s.service()+`\S*-anonymous`).MatchString(out) {
+	if regexp.MustCompile(s.service() + `\S*-anonymous`).MatchString(out) {
 		t.Errorf("kept data is reported:\n%s", out)
 	}
 }
 
-func volumeOutsideIsReported(target string) func(*testing.T, imageStack) {
+func volumeOutsideIsTracked(target string) func(*testing.T, imageStack) {
 	return func(t *testing.T, s imageStack) {
 		s.deploy(t, "data:"+target, "{}")
 		s.inside(t, "mkdir db/data/18 && echo row | tee db/data/18/table >db/data/18/index")
-		fix := "mount volume " + s.name + "_data at /db/data instead of " + target
-		s.awaitProblem(t, fix)
-		harness.Contains(t, s.shoal(t, "service scale "+s.service()+"=1"), "WARNING", fix)
-		harness.Contains(t, s.deploy(t, "data:"+target, "{}"), "WARNING", fix)
+		s.shoal(t, "service update --force "+s.service())
+		harness.Contains(t, s.inside(t, "cat db/data/18/table"), "row")
+		if target == "/data" { // without the container that had the data
+			s.shoal(t, "stack rm "+s.name)
+		}
 		s.deploy(t, "data:/db/data", "{}")
 		harness.Contains(t, s.inside(t, "cat db/data/18/table db/data/seed"), "row", "seed")
 	}
 }
 
-func sharedVolumeGoesToTheTrash(t *testing.T, s imageStack) {
+func volumeBelowASharedOneIsTracked(t *testing.T, s imageStack) {
 	s.deploy(t, "data:/db", "{x-volume: {shareable: true}}")
 	s.inside(t, "echo row >db/data/table")
-	s.awaitProblem(t, "service "+s.service()+" has data outside volume "+s.name+"_data")
 	s.shoal(t, "service rm "+s.service())
-	var trashed string
-	harness.WaitFor(t, "the trash", func() (string, bool) {
-		out := s.shoal(t, "volume ls --trash")
-		trashed = regexp.MustCompile(s.service() + "-anonymous-[0-9a-f]+").FindString(out)
-		return out, trashed != ""
+	anonymous := s.service() + "-1-db-data"
+	harness.WaitFor(t, "the volume to be removable", func() (string, bool) {
+		out, code := harness.ExitCode(t, s.Host(1), "volume", "rm", anonymous)
+		return out, code == 0
 	})
-	s.shoal(t, "volume undelete "+trashed+" --as "+s.name+"_saved")
+	s.shoal(t, "volume undelete "+anonymous+" --as "+s.name+"_saved")
 	s.deploy(t, "data:/db/data", "{external: true, name: "+s.name+"_saved}")
 	harness.Contains(t, s.inside(t, "stat -c %u:%g:%a db/data && cat db/data/table"), "999:998:750", "row")
-}
-
-func (s imageStack) awaitProblem(t *testing.T, text string) {
-	t.Helper()
-	harness.WaitFor(t, "the problem", func() (string, bool) {
-		out, _ := harness.ExitCode(t, s.Host(1), "problems")
-		return out, strings.Contains(out, text)
-	})
 }

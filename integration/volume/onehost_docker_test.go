@@ -14,5 +14,6 @@ func TestOneHost(t *testing.T) {
 	s.Alone(t, "AnotherClass", databaseMovesToAnotherClass)
 	s.Alone(t, "GeneratedPassword", generatedPasswordOutlivesTheStack)
 	s.Alone(t, "HealthChecks", healthChecksBetweenSnapshots)
+	s.Alone(t, "FileRestore", replacedFilesComeBack)
 	s.Alone(t, "ClusterRestore", restoreReplacesReplicasInTurn)
 }

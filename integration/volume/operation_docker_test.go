@@ -13,7 +13,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 func (d *database) drainWithData(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // builtWithBind runs on h3 at first. Its standby copy is refreshed so rarely that only a drain brings it a write.

@@ -10,7 +10,7 @@ import (
 
 	"shoal/api/notify"
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // unattended is a database under load with failover, off-site backups and two destinations.

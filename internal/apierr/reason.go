@@ -2,12 +2,10 @@ package apierr
 
 import (
 	"strings"
-
-	"github.com/containerd/errdefs"
 )
 
 // Reason identifies an error that a client can recognize only by its wording, because it has
-// Docker's format or comes from an older manager. Its value is that wording.
+// Docker's format. Its value is that wording.
 type Reason string
 
 // The reasons.
@@ -23,7 +21,6 @@ const (
 	BadCertificate   Reason = "tls: bad certificate"
 	RefusedLogin     Reason = "the registry refused the login"
 	StillManager     Reason = "It must be demoted to worker before removal"
-	unknownField     Reason = `json: unknown field "`
 )
 
 // ReasonOf returns the reason of a daemon's error, or "". err may be nil.
@@ -38,14 +35,4 @@ func ReasonOf(err error) Reason {
 		}
 	}
 	return ""
-}
-
-// UnknownField returns the field of a request that an older manager has refused, or "".
-func UnknownField(err error) string {
-	if !errdefs.IsInvalidArgument(err) {
-		return ""
-	}
-	_, rest, _ := strings.Cut(err.Error(), string(unknownField))
-	name, _, _ := strings.Cut(rest, `"`)
-	return name
 }

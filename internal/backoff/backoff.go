@@ -33,17 +33,11 @@ func (b *Backoff) Wait(ctx context.Context) error { return Pause(ctx, b.Next()) 
 
 // Pause waits for d, or until ctx ends, which is the error.
 func Pause(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
-		return nil
+	case <-time.After(d):
 	case <-ctx.Done():
-		return ctx.Err()
 	}
+	return ctx.Err()
 }
 
 // Until waits until changed is closed, for a time if it is not zero, or until
@@ -51,21 +45,14 @@ func Pause(ctx context.Context, d time.Duration) error {
 func Until(ctx context.Context, changed <-chan struct{}, at time.Time) error {
 	var alarm <-chan time.Time
 	if !at.IsZero() {
-		left := time.Until(at)
-		if left <= 0 {
-			return ctx.Err()
-		}
-		timer := time.NewTimer(left)
-		defer timer.Stop()
-		alarm = timer.C
+		alarm = time.After(time.Until(at))
 	}
 	select {
 	case <-changed:
 	case <-alarm:
 	case <-ctx.Done():
-		return ctx.Err()
 	}
-	return nil
+	return ctx.Err()
 }
 
 // Step is the wait before try n (from 0) without the random part: lowest

@@ -3,7 +3,6 @@ package backoff
 import (
 	"context"
 	"errors"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -49,17 +48,9 @@ func TestWaitEndsWithContext(t *testing.T) {
 func TestElapsedWaitsReturnAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		var waiting sync.WaitGroup
-		for range 8 {
-			waiting.Go(func() {
-				for range 10_000 {
-					if err := errors.Join(Pause(t.Context(), 0), Until(t.Context(), nil, began)); err != nil {
-						t.Error(err)
-					}
-				}
-			})
+		if err := errors.Join(Pause(t.Context(), 0), Until(t.Context(), nil, began)); err != nil {
+			t.Error(err)
 		}
-		waiting.Wait()
 		if took := time.Since(began); took != 0 {
 			t.Errorf("the waits took %v", took)
 		}

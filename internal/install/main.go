@@ -111,7 +111,7 @@ func (i installer) install(ctx context.Context, archs []string) error {
 // build uses the flags of the Makefile, so that both share the build cache.
 func (i installer) build(ctx context.Context, goos, arch, output string) error {
 	fmt.Fprintf(i.out, "Building shoal for %s/%s\n", goos, arch)
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-tags", "hashicorpmetrics", "-ldflags", "-s -w", "-o", output, ".")
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w", "-o", output, ".")
 	cmd.Dir = i.checkout
 	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0", "GOOS="+goos, "GOARCH="+arch)
 	cmd.Stderr = os.Stderr

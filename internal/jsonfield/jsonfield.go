@@ -116,26 +116,3 @@ func (f *Field) isSet(v reflect.Value, index []int) bool {
 	}
 	return false
 }
-
-// IsCleared reports whether the field is set in before and not in after. It is false if a list or a map on its
-// path is empty in after, because whoever removes all items means to remove their fields too.
-func (f *Field) IsCleared(before, after any) bool {
-	return f.IsSet(before) && !f.IsSet(after) && !endsInEmptyList(reflect.ValueOf(after), f.Index)
-}
-
-func endsInEmptyList(v reflect.Value, index []int) bool {
-	switch {
-	case len(index) == 0:
-		return false
-	case v.Kind() == reflect.Struct:
-		return endsInEmptyList(v.Field(index[0]), index[1:])
-	case v.Kind() == reflect.Pointer:
-		return !v.IsNil() && endsInEmptyList(v.Elem(), index)
-	}
-	for _, item := range v.Seq2() {
-		if !endsInEmptyList(item, index) {
-			return false
-		}
-	}
-	return true
-}

@@ -11,7 +11,7 @@ package limit
 import (
 	"time"
 
-	"shoal/internal/dockerlog"
+	"shoal/internal/docker/dockerlog"
 )
 
 // Connections to the cluster's port.

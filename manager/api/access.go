@@ -11,10 +11,10 @@ import (
 	"shoal/api/access"
 	"shoal/api/route"
 	"shoal/manager/authz"
-	"shoal/manager/explain"
-	"shoal/manager/internal/rules/quota"
-	"shoal/manager/query"
-	"shoal/manager/rbac"
+	"shoal/manager/plan/explain"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/quota"
+	"shoal/manager/plan/rbac"
 	"shoal/raftstore/state"
 )
 
@@ -35,7 +35,7 @@ func (a *API) checkTarget(r *http.Request, rt route.Route) error {
 		return nil
 	}
 	resource := rt.Resource
-	namesStack := slices.Contains([]route.Resource{route.Stacks, route.Releases, route.ReleaseValues, route.GitSources}, resource)
+	namesStack := slices.Contains([]route.Resource{route.Stacks, route.StackInputs, route.Releases, route.ReleaseValues, route.GitSources}, resource)
 	if name := r.PathValue("name"); name != "" && namesStack {
 		if !slices.Contains(rt.Roles, route.Viewer) { // a plan or a release's values are not for a stack that is only viewed
 			return rbac.CheckStack(rights.Deploying(), name)
@@ -87,7 +87,10 @@ func (a *API) preview(ctx context.Context, plan func(*state.View) ([]state.Chang
 		return err
 	}
 	changes, err := plan(v.Whole())
-	if err := checkSent(ctx, v.Whole(), changes, err); err != nil {
+	if err == nil {
+		err = a.checkSnapshots(v.Whole(), changes)
+	}
+	if err := checkSent(ctx, v.Whole(), err); err != nil {
 		return err
 	}
 	return Admit(v.Whole(), authz.CallerOf(ctx).Rights, changes)

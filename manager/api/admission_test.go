@@ -23,8 +23,8 @@ import (
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
-	"shoal/manager/control"
+	"shoal/internal/net/httperr"
+	"shoal/manager/plan/control"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -56,9 +56,11 @@ func newAdmissionHarness(t *testing.T) *harness {
 		options := network.CreateOptions{Driver: "overlay", Ingress: name == "ingress", IPAM: ipam}
 		h.mustPost("/networks/create", network.CreateRequest{Name: name, CreateOptions: options})
 	}
-	other := api.ServiceSpec{ServiceSpec: webSpec("other", 1)}
-	other.Routes = []routing.Route{{Host: "taken.test", Port: 80}}
-	other.DependsOn = []api.Dependency{{Service: "shop_web"}}
+	other := api.ServiceSpec{
+		ServiceSpec: webSpec("other", 1),
+		Routes:      []routing.Route{{Host: "taken.test", Port: 80}},
+		DependsOn:   []api.Dependency{{Service: "shop_web"}},
+	}
 	other.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 80, PublishedPort: 80}}}
 	h.mustPost("/services/create", other)
 	return h
@@ -272,8 +274,10 @@ func (h *harness) mustRefuse(path string, body any, field, want string) {
 func TestDeployCanReverseADependency(t *testing.T) {
 	h := newAdmissionHarness(t)
 	for _, names := range [][2]string{{"shop_b", "shop_a"}, {"shop_a", "shop_b"}, {"shop_b", "shop_a"}} {
-		dependent := api.ServiceSpec{ServiceSpec: webSpec(names[0], 1)}
-		dependent.DependsOn = []api.Dependency{{Service: names[1]}}
+		dependent := api.ServiceSpec{
+			ServiceSpec: webSpec(names[0], 1),
+			DependsOn:   []api.Dependency{{Service: names[1]}},
+		}
 		h.mustPost("/shoal/v1/stacks/shop", stackOf(dependent, api.ServiceSpec{ServiceSpec: webSpec(names[1], 1)}))
 		if len(h.service(names[0]).DependsOn) != 1 || len(h.service(names[1]).DependsOn) != 0 {
 			t.Errorf("%s is not the only service with a dependency", names[0])

@@ -1,6 +1,6 @@
 // Package api holds the HTTP handlers of the routes that read or change the cluster
-// state. A handler decodes the request, calls manager/validate and then
-// manager/query, control, explain or stack/deploy, and encodes the result.
+// state. A handler decodes the request, calls manager/plan/validate and then
+// manager/plan/query, control, explain or deploy, and encodes the result.
 //
 // Handlers run on the leader. Finding the leader, the version prefix of paths
 // and every call that is not about the cluster are the business of whoever
@@ -27,15 +27,15 @@ import (
 	"shoal/api/route"
 	"shoal/api/stackspec"
 	"shoal/api/timeline"
-	"shoal/manager/allocator"
-	"shoal/manager/control"
 	"shoal/manager/controller"
-	"shoal/manager/events"
-	"shoal/manager/image"
-	"shoal/manager/internal/controllers/gitsource"
-	"shoal/manager/internal/controllers/login"
-	"shoal/manager/query"
-	"shoal/manager/volume/operation"
+	"shoal/manager/controller/gitsource"
+	"shoal/manager/controller/login"
+	"shoal/manager/controller/volume/operation"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/events"
+	"shoal/manager/plan/query"
+	"shoal/manager/remote/image"
+	"shoal/manager/task/allocator"
 	"shoal/raftstore/state"
 )
 
@@ -85,7 +85,7 @@ type Config struct {
 	// Tail reads the output of a task. Optional.
 	Tail controller.Tail
 	// Problems returns those that the holder of rights may see. Optional.
-	Problems func(context.Context, *access.Rights) ([]api.Problem, error)
+	Problems func(*access.Rights) []api.Problem
 	// TestDestination sends a test notification. Optional.
 	TestDestination func(context.Context, notify.Spec) error
 	// GitContacts records the requests of the tasks of Git sources. Optional.
@@ -198,8 +198,6 @@ type Route struct {
 	Pattern string // of http.ServeMux, without method and version prefix
 	Handler http.Handler
 	Write   bool // changes the state
-	// Roles is informational: package api/route decides who may call a route.
-	Roles []string
 }
 
 // Routes lists every call that the API answers.
@@ -213,7 +211,7 @@ func (a *API) Routes() []Route {
 		h = a.withinScope(byPattern[method+" "+pattern], h)
 		routes = append(routes, Route{
 			Method: method, Pattern: pattern, Handler: a.handle(method+" "+pattern, h),
-			Write: method != http.MethodGet, Roles: Remote(),
+			Write: method != http.MethodGet,
 		})
 	}
 	add("GET", "/swarm", a.withView(a.inspectSwarm))

@@ -8,9 +8,9 @@ import (
 
 	"shoal/api"
 	"shoal/internal/id"
-	"shoal/manager/control"
-	"shoal/manager/query"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
-	"shoal/manager/internal/rules/audit"
+	"shoal/manager/plan/audit"
 	"shoal/raftstore/state"
 )
 

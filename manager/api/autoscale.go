@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"shoal/api/autoscale"
-	"shoal/manager/control"
-	"shoal/manager/internal/rules/quota"
-	"shoal/manager/query"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/quota"
+	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
 )
 
@@ -39,7 +39,6 @@ func (a *API) presentAutoscaler(v *state.View, s *state.Service) autoscale.Statu
 		last = a.config.Autoscaling(s.ID)
 	}
 	status := query.PresentAutoscaler(v, s, last, time.Now())
-	status.Warnings = control.SplitWarnings(v, s)
 	if allowed, reason := quota.Replicas(v.Whole(), s, query.Deref(s.AutoscalePolicy()).Min); reason != "" {
 		status.Warnings = append(status.Warnings, fmt.Sprintf("service %s can have only %d replicas, which is below its minimum: %s", s.Spec.Name, allowed, reason))
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/manager/api"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -30,7 +30,7 @@ func badCluster(t *testing.T) *harness {
 		&state.Attachment{ID: "guest", NetworkID: "fullid", NodeID: "w1", Addrs: []netip.Prefix{netip.MustParsePrefix("10.0.2.2/30")}},
 		statetest.Node("m1", statetest.Manager), statetest.Node("m2", statetest.Manager), statetest.Node("m3", statetest.Manager, statetest.Down),
 		statetest.Node("w1"), statetest.Node("w2"), statetest.Task("t1", "web", 1, "w1"), statetest.Task("t2", "web", 1, ""))
-	h.peers = []api.Peer{{NodeID: "m1", Leader: true, Reachable: true}, {NodeID: "m2", Reachable: true}, {NodeID: "m3"}}
+	h.peers = []query.Peer{{NodeID: "m1", Leader: true, Reachable: true}, {NodeID: "m2", Reachable: true}, {NodeID: "m3"}}
 	return h
 }
 
@@ -98,7 +98,8 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		{"negative TotalCompletions", "POST", "/services/create", `{"Mode":{"ReplicatedJob":{"TotalCompletions":-1}}}`, nil, 400, "invalid JSON: json: cannot unmarshal number -1"},
 		{"MaxConcurrent beyond all numbers", "POST", "/services/create", `{"Mode":{"ReplicatedJob":{"MaxConcurrent":99999999999999999999}}}`, nil, 400, "invalid JSON: json: cannot unmarshal number 99999999999999999999"},
 		{"fractional MaxConcurrent", "POST", "/services/create", `{"Mode":{"ReplicatedJob":{"MaxConcurrent":1.5}}}`, nil, 400, "invalid JSON: json: cannot unmarshal number 1.5"},
-		{"negative replicas", "POST", "/services/create", `{"Mode":{"Replicated":{"Replicas":-1}}}`, nil, 400, "invalid JSON: json: cannot unmarshal number -1"},
+		{"negative replicas", "POST", "/services/create", `{"Mode":{"Replicated":{"Replicas":-1}}}`, nil, 400, "invalid JSON: json: cannot unmarshal number -1 into Go struct field ReplicatedService.Mode.Replicated.Replicas"},
+		{"wrong type in a list", "POST", "/services/create", `{"EndpointSpec":{"Ports":[{"TargetPort":"a"}]}}`, nil, 400, "invalid JSON: json: cannot unmarshal string into Go struct field PortConfig."},
 		{"huge body", "POST", "/services/create", `{"Name":"` + strings.Repeat("x", 5<<20) + `"}`, nil, 400, "the body is larger than 4194304 bytes"},
 		{"empty object", "POST", "/services/create", "{}", nil, 400, "mismatched Runtime and *Spec fields"},
 		{"no body", "POST", "/services/create", nil, nil, 400, "mismatched Runtime and *Spec fields"},
@@ -187,7 +188,7 @@ func TestBadRequestsAreRefused(t *testing.T) {
 
 func TestLastManagerIsNotDemoted(t *testing.T) {
 	h := newHarness(t, statetest.Node("m1", statetest.Manager), statetest.Node("w1"))
-	h.peers = []api.Peer{{NodeID: "m1", Leader: true, Reachable: true}}
+	h.peers = []query.Peer{{NodeID: "m1", Leader: true, Reachable: true}}
 	n := h.store.View().Node("m1")
 	h.refused("last manager", "POST", "/nodes/m1/update?version="+n.Version.String(),
 		swarm.NodeSpec{Role: swarm.NodeRoleWorker, Availability: swarm.NodeAvailabilityActive}, nil,

@@ -8,7 +8,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/manager/query"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 

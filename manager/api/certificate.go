@@ -9,7 +9,6 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/id"
 	"shoal/manager/authz"
-	"shoal/raftstore/state"
 )
 
 // CertificateHandler issues certificates without a role as an admin's credentials. It passes a request to
@@ -20,7 +19,6 @@ func (a *API) CertificateHandler(irrevocable http.Handler) http.Handler {
 		if err != nil {
 			return err
 		}
-		isRevocable = isRevocable && a.config.Store.View().HasLevel(state.LevelCredentials)
 		if isRevocable || authz.CallerOf(r.Context()).Credential != "" {
 			return withBody(a.createCertificate)(w, r)
 		}
@@ -33,7 +31,7 @@ func (a *API) createCertificate(w http.ResponseWriter, r *http.Request, in api.C
 	if len(in.CSR) == 0 {
 		return apierr.Invalid("field CSR: expected a certificate signing request in PEM")
 	}
-	request := access.CreateRequest{Name: in.Name, Rights: access.Rights{Role: access.Admin}, CSR: in.CSR}
+	request := access.CreateRequest{Name: in.Name, Role: access.Admin, CSR: in.CSR}
 	renewed := a.config.Store.View().CredentialByName(in.Name)
 	if renewed != nil { // it stays valid
 		request.Name = fmt.Sprintf("%.55s-%.8s", in.Name, id.New())

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	types "shoal/api"
 	"shoal/manager/api"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state/statetest"
 )
 
@@ -17,7 +19,7 @@ import (
 // command only, no engine.
 func TestStockCLI(t *testing.T) {
 	h := newHarness(t, clusterObject(), statetest.Node("m1", statetest.Manager), statetest.Node("w1"))
-	h.peers = []api.Peer{{NodeID: "m1", Addr: "10.0.0.1:2377", Leader: true, Reachable: true}}
+	h.peers = []query.Peer{{NodeID: "m1", Addr: "10.0.0.1:2377", Leader: true, Reachable: true}}
 	server := httptest.NewServer(besideEngine(serve(h.api)))
 	t.Cleanup(server.Close)
 	for _, c := range []struct{ command, want string }{
@@ -65,7 +67,7 @@ func besideEngine(next http.Handler) http.Handler {
 		_, path, _ := api.SplitVersion(r.URL.Path)
 		switch {
 		case path == "/_ping":
-			w.Header().Set("Api-Version", api.MaxVersion)
+			w.Header().Set("Api-Version", types.MaxVersion)
 			w.Header().Set("Ostype", "linux")
 		case path == "/info":
 			_, _ = w.Write([]byte(`{"Swarm":{"NodeID":"m1","ControlAvailable":true,"LocalNodeState":"active"}}`))

@@ -15,7 +15,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
-	"shoal/manager/control"
+	"shoal/manager/plan/control"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -129,9 +129,10 @@ func TestDriverWithAttachedDisksStays(t *testing.T) {
 	h.expectRefusal("POST", driverStack, stackOf(driver), "--prune")
 	h.mustPost(driverStack, pruning(driver))
 
-	h.store.Put(&state.Release{OwnsStack: true, Release: appspec.Release{
-		Name: "shop", History: []appspec.Revision{{Number: 1, Status: appspec.Deployed}}, Operation: appspec.Operation{FinishedAt: time.Now()},
-	}})
+	h.store.Put(&state.Release{
+		OwnsStack: true,
+		Name:      "shop", History: []appspec.Revision{{Number: 1, Status: appspec.Deployed}}, Operation: appspec.Operation{FinishedAt: time.Now()},
+	})
 	h.expectRefusal("POST", "/shoal/v1/releases/shop/uninstall", appspec.Uninstall{}, want)
 
 	h.expectRefusal("DELETE", "/services/db", nil, "")

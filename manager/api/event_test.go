@@ -21,6 +21,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/internal/limit"
 	"shoal/manager/api"
+	stream "shoal/manager/plan/events"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -198,7 +199,7 @@ func TestReaderHearsThatEventsAreMissing(t *testing.T) {
 		}
 		store.later = restored.View()
 		store.Put(statetest.Node("n1")) // Changed
-		if err := <-done; !errors.Is(err, api.ErrSlow) {
+		if err := <-done; !errors.Is(err, stream.ErrSlow) {
 			t.Errorf("after a gap: %v", err)
 		}
 		var told []string
@@ -309,7 +310,7 @@ func TestSlowReadersEndInsteadOfMissingEvents(t *testing.T) {
 			synctest.Wait()
 		}
 		close(resume)
-		if err := <-done; !errors.Is(err, api.ErrSlow) || count != 1 {
+		if err := <-done; !errors.Is(err, stream.ErrSlow) || count != 1 {
 			t.Errorf("%d events, %v; want the first and that the reader is too slow", count, err)
 		}
 	})

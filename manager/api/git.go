@@ -9,10 +9,10 @@ import (
 	"shoal/api/gitspec"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager/authz"
-	"shoal/manager/internal/controllers/gitsource"
-	"shoal/manager/validate"
+	"shoal/manager/controller/gitsource"
+	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
 )
 

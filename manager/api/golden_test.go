@@ -11,8 +11,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/internal/taskstate"
-	"shoal/manager/api"
+	"shoal/core/taskstate"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -27,7 +27,7 @@ func TestGoldenJSON(t *testing.T) {
 			t.Status.Ports = []swarm.PortConfig{{Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "host"}}
 		}),
 		statetest.Task("t2", "web", 2, "", statetest.Observed(taskstate.Pending)), clusterObject())
-	h.peers = []api.Peer{{NodeID: "n1", Addr: "10.0.0.1:2377", Leader: true, Reachable: true}}
+	h.peers = []query.Peer{{NodeID: "n1", Addr: "10.0.0.1:2377", Leader: true, Reachable: true}}
 	if status, text := h.call("POST", "/services/create", fullSpec(), "X-Shoal-Request: golden"); status != 201 {
 		t.Fatalf("create: %d %s", status, text)
 	}

@@ -18,8 +18,11 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client" // the caller that most users have
 
-	"shoal/internal/httperr"
+	types "shoal/api"
+	"shoal/core/apiversion"
+	"shoal/internal/net/httperr"
 	"shoal/manager/api"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -31,10 +34,10 @@ type harness struct {
 	api     *api.API
 	server  *httptest.Server
 	docker  *client.Client
-	peers   []api.Peer
+	peers   []query.Peer
 	rotated []swarm.NodeRole
 	locks   int // unlock keys that were made
-	witness func(*state.Task) api.Testimony
+	witness func(*state.Task) types.Testimony
 	// distribution answers for the registry; nil: it does not.
 	distribution func(image, auth string) (registry.DistributionInspect, error)
 }
@@ -46,7 +49,7 @@ func newHarness(tb testing.TB, objs ...state.Object) *harness {
 	var err error
 	h.api, err = api.New(api.Config{
 		Store:  h.store,
-		Peers:  func() []api.Peer { return h.peers },
+		Peers:  func() []query.Peer { return h.peers },
 		Tokens: func(*state.View) (string, string) { return "SHMTKN-1-worker", "SHMTKN-1-manager" },
 		RotateTokens: func(c *state.Cluster, roles ...swarm.NodeRole) (*state.Cluster, error) {
 			next := *c
@@ -66,9 +69,9 @@ func newHarness(tb testing.TB, objs ...state.Object) *harness {
 			next.OverlayKeyAt = time.Time{}
 			return &next
 		},
-		Witness: func(_ context.Context, t *state.Task) api.Testimony {
+		Witness: func(_ context.Context, t *state.Task) types.Testimony {
 			if h.witness == nil {
-				return api.Testimony{}
+				return types.Testimony{}
 			}
 			return h.witness(t)
 		},
@@ -85,7 +88,7 @@ func newHarness(tb testing.TB, objs ...state.Object) *harness {
 	}
 	h.server = httptest.NewServer(serve(h.api))
 	tb.Cleanup(h.server.Close)
-	h.docker, err = client.NewClientWithOpts(client.WithHost("tcp://"+h.server.Listener.Addr().String()), client.WithVersion(api.MaxVersion))
+	h.docker, err = client.NewClientWithOpts(client.WithHost("tcp://"+h.server.Listener.Addr().String()), client.WithVersion(types.MaxVersion))
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -105,7 +108,7 @@ func serve(a *api.API) http.Handler {
 			httperr.Write(w, err)
 			return
 		}
-		r = r.WithContext(api.WithVersion(r.Context(), version))
+		r = r.WithContext(apiversion.WithVersion(r.Context(), version))
 		r.URL.Path = path
 		mux.ServeHTTP(w, r)
 	})

@@ -10,11 +10,11 @@ import (
 	"shoal/api/stackspec"
 	"shoal/api/timeline"
 	"shoal/internal/apierr"
-	"shoal/internal/plain"
-	"shoal/internal/timeutil"
+	"shoal/internal/text/plain"
+	"shoal/internal/text/timeutil"
 	"shoal/manager/authz"
-	history "shoal/manager/internal/rules/timeline"
-	"shoal/manager/query"
+	"shoal/manager/plan/query"
+	history "shoal/manager/plan/timeline"
 	"shoal/raftstore/state"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/docker/docker/api/types/network"
 
 	"shoal/api/stackspec"
-	"shoal/manager/allocator"
-	"shoal/manager/stack/deploy"
+	"shoal/manager/plan/deploy"
+	"shoal/manager/task/allocator"
 )
 
 // hostNetworks queries the nodes, and keeps the result for the controllers that continue the request.

@@ -15,10 +15,11 @@ import (
 	"github.com/docker/docker/api/types/versions"
 
 	"shoal/api"
+	"shoal/core/apiversion"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
 	"shoal/internal/limit"
-	"shoal/manager/query"
+	"shoal/internal/net/httperr"
+	"shoal/manager/plan/query"
 )
 
 // BodyLimit is how large the body of a request may be.
@@ -35,27 +36,6 @@ func TooLarge(most int64) error {
 		return apierr.Invalid("the stack is larger than %d bytes, including base64-encoded secrets and configs: split it, or move large files to an image or a volume", most)
 	}
 	return apierr.Invalid("invalid JSON: the body is larger than %d bytes", most)
-}
-
-type versionKey struct{}
-
-// WithVersion notes the API version that a request's path named.
-func WithVersion(ctx context.Context, version string) context.Context {
-	return context.WithValue(ctx, versionKey{}, version)
-}
-
-// Version is the API version of a request: MaxVersion if its path named none.
-func Version(r *http.Request) string {
-	if v, ok := r.Context().Value(versionKey{}).(string); ok && v != "" {
-		return v
-	}
-	return api.MaxVersion
-}
-
-// AtLeast reports whether a request was made in this version of the API, or in a
-// later one.
-func AtLeast(r *http.Request, version string) bool {
-	return versions.GreaterThanOrEqualTo(Version(r), version)
 }
 
 // SplitVersion takes the version prefix off a path. A version outside of
@@ -82,7 +62,7 @@ func Unversioned(r *http.Request) (*http.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	bare := r.Clone(WithVersion(r.Context(), version))
+	bare := r.Clone(apiversion.WithVersion(r.Context(), version))
 	bare.URL.Path, bare.URL.RawPath = path, ""
 	return bare, nil
 }
@@ -183,7 +163,7 @@ func writeBody(w http.ResponseWriter, status int, body []byte) {
 // v as it is. A field that v does not have is an error on shoal's own routes.
 // Docker's routes ignore it, as Docker does, and add a warning.
 func readJSON(w http.ResponseWriter, r *http.Request, v any) ([]byte, error) {
-	sentOf(r.Context()).Body = v
+	sentOf(r.Context()).body = v
 	contentType := r.Header.Get("Content-Type")
 	if contentType == "" && r.ContentLength == 0 {
 		return nil, nil
@@ -218,6 +198,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) ([]byte, error) {
 	case errors.Is(err, io.EOF):
 		return nil, apierr.Invalid("invalid JSON: got EOF while reading request body")
 	case err != nil:
+		nameInnermostStruct(err, v)
 		return nil, apierr.Invalid("invalid JSON: %v", err)
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {

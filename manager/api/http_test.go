@@ -14,7 +14,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/httperr"
+	types "shoal/api"
+	"shoal/core/apiversion"
+	"shoal/internal/net/httperr"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -63,10 +65,10 @@ func TestSplitVersion(t *testing.T) {
 
 func TestVersionOfARequest(t *testing.T) {
 	r := httptest.NewRequest("GET", "/", nil)
-	if v := api.Version(r); v != api.MaxVersion {
+	if v := apiversion.Version(r); v != types.MaxVersion {
 		t.Errorf("version of a bare path is %s", v)
 	}
-	if v := api.Version(r.WithContext(api.WithVersion(r.Context(), "1.30"))); v != "1.30" {
+	if v := apiversion.Version(r.WithContext(apiversion.WithVersion(r.Context(), "1.30"))); v != "1.30" {
 		t.Errorf("version is %s, want 1.30", v)
 	}
 }

@@ -8,15 +8,16 @@ import (
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/pin"
-	"shoal/manager/validate"
+	"shoal/core/apiversion"
+	"shoal/internal/docker/pin"
+	"shoal/manager/plan/validate"
 )
 
 // pin fixes the image of a spec to its digest for clients from before 1.30,
 // which leave that to the managers. Later ones have done it, or were told not to.
 func (a *API) pin(r *http.Request, spec *swarm.ServiceSpec, auth string) (warnings []string) {
 	c := spec.TaskTemplate.ContainerSpec
-	if a.config.Distribution == nil || c == nil || AtLeast(r, "1.30") || validate.IsPinned(c.Image) {
+	if a.config.Distribution == nil || c == nil || apiversion.AtLeast(r, "1.30") || validate.IsPinned(c.Image) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), pinTime)

@@ -10,9 +10,11 @@ import (
 	"shoal/api"
 	"shoal/api/appspec"
 	"shoal/internal/apierr"
-	"shoal/manager/binding"
-	"shoal/manager/image"
-	"shoal/manager/query"
+	"shoal/manager/controller/release"
+	"shoal/manager/plan/deploy"
+	"shoal/manager/plan/query"
+	"shoal/manager/remote/image"
+	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
 )
 
@@ -60,12 +62,12 @@ func (a *API) checkServiceImage(ctx context.Context, ref string, to uint64) erro
 	return a.checkImages(ctx, v, "service "+s.Spec.Name, "shoal service history "+s.Spec.Name, builtImageOf(s, r))
 }
 
-func (a *API) checkStackImages(ctx context.Context, name string, to uint64) error {
+func (a *API) checkStackImages(ctx context.Context, name string, request deploy.Rollback) error {
 	v, err := a.config.Linearizable(ctx)
 	if err != nil || v.Stack(name) == nil {
 		return err
 	}
-	r := query.Deref(v.StackRevision(name, cmp.Or(to, query.DefaultRollback(v.Whole(), name))))
+	r := query.Deref(v.StackRevision(name, request.Target(v.Whole(), name)))
 	return a.checkImages(ctx, v, "stack "+name, "shoal stack history "+name, builtImages(r.Number, r.Spec.Services...))
 }
 
@@ -74,7 +76,7 @@ func (a *API) checkReleaseImages(ctx context.Context, name string, request appsp
 	if err != nil || v.Release(name) == nil {
 		return err
 	}
-	to := cmp.Or(request.To, appspec.RollbackTarget(v.Release(name).History, request.WithData))
+	to := cmp.Or(request.To, appspec.RollbackTarget(release.Present(v.Whole(), v.Release(name)).History, request.WithData))
 	content := query.Deref(v.Whole().ReleaseContent(name, to)).Content
 	return a.checkImages(ctx, v, "release "+name, "shoal app history "+name, builtImages(to, content.Spec.Services...))
 }

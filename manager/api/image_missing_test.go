@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"shoal/api/appspec"
-	"shoal/api/assignment"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/core/assignment"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -29,9 +29,9 @@ func TestReleaseRollbackNeedsItsImage(t *testing.T) {
 		"present": {held: []string{id}, want: `"RollbackTo":1`},
 		"missing": {want: "revision 1 of release shop cannot be restored, because no node has the image that was built for shop_web (node n2 is down"},
 	} {
-		release := &state.Release{Release: appspec.Release{Name: "shop", NextRevision: 3, History: []appspec.Revision{
+		release := &state.Release{Name: "shop", NextRevision: 3, History: []appspec.Revision{
 			{Number: 1, Status: appspec.Superseded}, {Number: 2, Status: appspec.Deployed},
-		}}}
+		}}
 		release.Operation.FinishedAt = time.Now()
 		h := newHarness(t, statetest.Node("n1"), statetest.Node("n2", statetest.Down), release,
 			&state.ReleaseContent{Release: "shop", Number: 1, Content: appspec.Content{Spec: stackspec.Spec{Services: []stackspec.Service{service}}}},

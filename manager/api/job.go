@@ -6,8 +6,8 @@ import (
 
 	"shoal/api/jobspec"
 	"shoal/internal/id"
-	"shoal/manager/cron"
-	"shoal/manager/query"
+	"shoal/manager/plan/query"
+	"shoal/manager/task/cron"
 	"shoal/raftstore/state"
 )
 

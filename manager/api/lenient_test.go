@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/manager/validate"
+	"shoal/manager/plan/validate"
 )
 
 func TestPartialClusterUpdateKeepsWhatItOmits(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/taskstate"
-	"shoal/manager/api"
+	"shoal/core/taskstate"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -32,7 +32,7 @@ func TestLocateFindsContainers(t *testing.T) {
 		"twice": "ambiguous", "cccc": "container cccc is ambiguous (2 matches found)", "bbb": "not found", "web.2": "has not been scheduled", "web.9": "not found",
 		"web": "container web not found", "nothing": "container nothing not found", "zzzzzzzz": "not found",
 	} {
-		p, err := api.Locate(v, ref)
+		p, err := query.Locate(v, ref)
 		got := p.Node + " " + p.ID
 		if err != nil {
 			got = err.Error()

@@ -10,7 +10,7 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/id"
 	"shoal/manager/authz"
-	"shoal/manager/internal/controllers/login"
+	"shoal/manager/controller/login"
 	"shoal/raftstore/state"
 )
 

@@ -8,10 +8,10 @@ import (
 	"github.com/docker/docker/api/types/network"
 
 	"shoal/internal/id"
-	"shoal/manager/allocator"
-	"shoal/manager/control"
-	"shoal/manager/query"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/validate"
+	"shoal/manager/task/allocator"
 	"shoal/raftstore/state"
 )
 
@@ -84,7 +84,7 @@ const leavingWait = 30 * time.Second
 // removeNetwork waits for tasks of services that are gone: docker stack rm asks
 // for it right after it has removed the services.
 func (a *API) removeNetwork(w http.ResponseWriter, r *http.Request) error {
-	return a.writeOnceFree(w, r, leavingWait, func(v *state.View) ([]state.Change, outcome, bool, error) {
+	return a.writeOnceFree(w, r, nil, leavingWait, func(v *state.View) ([]state.Change, outcome, bool, error) {
 		changes, leaving, err := control.PlanNetworkRemoval(v, r.PathValue("id"))
 		return changes, outcome{status: http.StatusNoContent}, leaving, err
 	})

@@ -17,7 +17,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/internal/taskstate"
+	types "shoal/api"
+	"shoal/core/taskstate"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -175,8 +176,8 @@ func TestRemoveNetworkWaitsForTasksThatLeave(t *testing.T) {
 			answer, done := httptest.NewRecorder(), make(chan struct{})
 			go func() {
 				r := httptest.NewRequest(http.MethodDelete, "/networks/"+network, nil)
-				r.Header.Set(api.RequestHeader, network)
-				r.Header.Set(api.RepeatedHeader, "1") // a leader was lost on the way: that changes nothing
+				r.Header.Set(types.RequestHeader, network)
+				r.Header.Set(types.RepeatedHeader, "1") // a leader was lost on the way: that changes nothing
 				serve(a).ServeHTTP(answer, r)
 				close(done)
 			}()
@@ -275,20 +276,20 @@ func TestBadNetworksAreRefused(t *testing.T) {
 		{"prune until", "POST", `/networks/prune?filters={"until":["soon"]}`, nil, 400, `invalid until filter "soon"`},
 		{"prune until twice", "POST", `/networks/prune?filters={"until":["1h","2h"]}`, nil, 400, "more than one until filter specified"},
 
-		{"attach to nothing", "POST", api.AttachmentPath, api.AttachRequest{NodeID: "n1", Name: "c"}, 400, "invalid Network: must not be empty"},
-		{"attach nowhere", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", Name: "c"}, 400, "invalid NodeID: must not be empty"},
-		{"attach nobody", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1"}, 400, "invalid Name"},
-		{"attach to an unknown network", "POST", api.AttachmentPath, api.AttachRequest{Network: "nope", NodeID: "n1", Name: "c"}, 404, "network nope not found"},
-		{"attach on an unknown node", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n9", Name: "c"}, 404, "node n9 not found"},
-		{"not attachable", "POST", api.AttachmentPath, api.AttachRequest{Network: "front", NodeID: "n1", Name: "c"}, 403, "Could not attach to network front: rpc error: code = PermissionDenied desc = network front not manually attachable"},
-		{"attach to ingress", "POST", api.AttachmentPath, api.AttachRequest{Network: "ingress", NodeID: "n1", Name: "c"}, 403, "network ingress not manually attachable"},
-		{"address taken", "POST", api.AttachmentPath, api.AttachRequest{Network: "back", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("10.0.2.2")}, 400, "address 10.0.2.2 of network back is in use"},
-		{"address outside", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("10.9.0.1")}, 400, "address 10.9.0.1 is not a host address in subnet 10.0.3.0/24 of network idle"},
-		{"IPv6 address", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("fd00::1")}, 400, "must be an IPv4 address"},
-		{"empty alias", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Aliases: []string{""}}, 400, "invalid Aliases[0]"},
-		{"many aliases", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Aliases: make([]string, 65)}, 400, "invalid Aliases: got 65"},
-		{"detach nothing", "DELETE", api.AttachmentPath + "/a9", nil, 404, "attachment a9 not found"},
-		{"detach another's", "DELETE", api.AttachmentPath + "/a1?node=n1", nil, 404, "attachment a1 not found"},
+		{"attach to nothing", "POST", types.AttachmentPath, types.AttachRequest{NodeID: "n1", Name: "c"}, 400, "invalid Network: must not be empty"},
+		{"attach nowhere", "POST", types.AttachmentPath, types.AttachRequest{Network: "idle", Name: "c"}, 400, "invalid NodeID: must not be empty"},
+		{"attach nobody", "POST", types.AttachmentPath, types.AttachRequest{Network: "idle", NodeID: "n1"}, 400, "invalid Name"},
+		{"attach to an unknown network", "POST", types.AttachmentPath, types.AttachRequest{Network: "nope", NodeID: "n1", Name: "c"}, 404, "network nope not found"},
+		{"attach on an unknown node", "POST", types.AttachmentPath, types.AttachRequest{Network: "idle", NodeID: "n9", Name: "c"}, 404, "node n9 not found"},
+		{"not attachable", "POST", types.AttachmentPath, types.AttachRequest{Network: "front", NodeID: "n1", Name: "c"}, 403, "Could not attach to network front: rpc error: code = PermissionDenied desc = network front not manually attachable"},
+		{"attach to ingress", "POST", types.AttachmentPath, types.AttachRequest{Network: "ingress", NodeID: "n1", Name: "c"}, 403, "network ingress not manually attachable"},
+		{"address taken", "POST", types.AttachmentPath, types.AttachRequest{Network: "back", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("10.0.2.2")}, 400, "address 10.0.2.2 of network back is in use"},
+		{"address outside", "POST", types.AttachmentPath, types.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("10.9.0.1")}, 400, "address 10.9.0.1 is not a host address in subnet 10.0.3.0/24 of network idle"},
+		{"IPv6 address", "POST", types.AttachmentPath, types.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("fd00::1")}, 400, "must be an IPv4 address"},
+		{"empty alias", "POST", types.AttachmentPath, types.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Aliases: []string{""}}, 400, "invalid Aliases[0]"},
+		{"many aliases", "POST", types.AttachmentPath, types.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Aliases: make([]string, 65)}, 400, "invalid Aliases: got 65"},
+		{"detach nothing", "DELETE", types.AttachmentPath + "/a9", nil, 404, "attachment a9 not found"},
+		{"detach another's", "DELETE", types.AttachmentPath + "/a1?node=n1", nil, 404, "attachment a1 not found"},
 	} {
 		path, query, _ := strings.Cut(c.path, "?filters=")
 		if query != "" {
@@ -303,16 +304,16 @@ func TestBadNetworksAreRefused(t *testing.T) {
 
 func TestAttachmentsTakeAndGiveBackAddresses(t *testing.T) {
 	h := networked(t)
-	attach := func(r api.AttachRequest) (a api.Attachment) {
+	attach := func(r types.AttachRequest) (a types.Attachment) {
 		t.Helper()
-		status, text := h.call("POST", api.AttachmentPath, r)
+		status, text := h.call("POST", types.AttachmentPath, r)
 		if err := json.Unmarshal([]byte(text), &a); status != http.StatusCreated || err != nil {
 			t.Fatalf("attach: %d %s", status, text)
 		}
 		return a
 	}
-	first := attach(api.AttachRequest{Network: "back", NodeID: "n1", Name: "one", Aliases: []string{"uno"}})
-	want := api.Attachment{
+	first := attach(types.AttachRequest{Network: "back", NodeID: "n1", Name: "one", Aliases: []string{"uno"}})
+	want := types.Attachment{
 		NodeID: "n1", Name: "one", NetworkID: "back", Network: "back", VNI: 4100,
 		Addrs: []netip.Prefix{netip.MustParsePrefix("10.0.2.3/24")}, Gateway: netip.MustParseAddr("10.0.2.1"),
 	}
@@ -321,18 +322,18 @@ func TestAttachmentsTakeAndGiveBackAddresses(t *testing.T) {
 	if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b netip.Prefix) bool { return a == b }), cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); diff != "" {
 		t.Errorf("attachment (-want +got):\n%s", diff)
 	}
-	second := attach(api.AttachRequest{Network: "back", NodeID: "n1", Name: "two", Addr: netip.MustParseAddr("10.0.2.77")})
+	second := attach(types.AttachRequest{Network: "back", NodeID: "n1", Name: "two", Addr: netip.MustParseAddr("10.0.2.77")})
 	if second.Addrs[0].Addr().String() != "10.0.2.77" {
 		t.Errorf("wish: %v", second.Addrs)
 	}
-	_, text := h.call("GET", api.AttachmentPath+"?node=n1", nil)
+	_, text := h.call("GET", types.AttachmentPath+"?node=n1", nil)
 	if !strings.Contains(text, first.ID) || !strings.Contains(text, second.ID) || strings.Contains(text, `"a1"`) {
 		t.Errorf("list of n1: %s", text)
 	}
-	if status, text := h.call("DELETE", api.AttachmentPath+"/"+first.ID+"?node=n1", nil); status != http.StatusOK {
+	if status, text := h.call("DELETE", types.AttachmentPath+"/"+first.ID+"?node=n1", nil); status != http.StatusOK {
 		t.Errorf("detach: %d %s", status, text)
 	}
-	if third := attach(api.AttachRequest{Network: "back", NodeID: "n1", Name: "three"}); third.Addrs[0] != first.Addrs[0] {
+	if third := attach(types.AttachRequest{Network: "back", NodeID: "n1", Name: "three"}); third.Addrs[0] != first.Addrs[0] {
 		t.Errorf("after a detach: %v, want %v again", third.Addrs, first.Addrs)
 	}
 }

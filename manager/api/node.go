@@ -9,12 +9,13 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/volumespec"
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
-	"shoal/internal/noderpc"
-	"shoal/manager/control"
-	"shoal/manager/image"
-	"shoal/manager/query"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/validate"
+	"shoal/manager/remote/image"
 	"shoal/raftstore/state"
 )
 
@@ -118,7 +119,7 @@ const demotionWait = 30 * time.Second
 // lost manager types one command after the other.
 func (a *API) removeNode(w http.ResponseWriter, r *http.Request) error {
 	ref, force := r.PathValue("id"), looseBool(r, "force")
-	return a.writeOnceFree(w, r, demotionWait, func(v *state.View) (changes []state.Change, o outcome, leaving bool, err error) {
+	return a.writeOnceFree(w, r, nil, demotionWait, func(v *state.View) (changes []state.Change, o outcome, leaving bool, err error) {
 		changes, leaving, err = control.PlanNodeRemoval(v, ref, force, a.config.Peers())
 		if cluster := v.Cluster(); err == nil && cluster != nil && a.config.NodeRemoved != nil {
 			changes = append(changes, state.Put(a.config.NodeRemoved(cluster)))
@@ -139,6 +140,10 @@ func (a *API) lastImageCopies(r *http.Request, v *state.View, n *state.Node) ([]
 	return images, r.Context().Err()
 }
 
+func (a *API) anonymousData(r *http.Request, _ *state.View, n *state.Node) ([]volumespec.AnonymousData, error) {
+	return a.config.VolumeOperations.AnonymousData(r.Context(), n.ID, r.PathValue("container"))
+}
+
 func (a *API) addNodeRoutes(add func(method, pattern string, h handler)) {
 	add("GET", "/nodes", a.withView(a.listNodes))
 	add("GET", "/nodes/{id}", inspector(a, query.FindNode, a.nodeDetail))
@@ -149,4 +154,5 @@ func (a *API) addNodeRoutes(add func(method, pattern string, h handler)) {
 	add("GET", "/shoal/v1/nodes/{id}/maintenance", inspector(a, query.FindNode, a.maintenance))
 	add("POST", "/shoal/v1/nodes/{id}/maintenance", a.changer(control.PlanMaintenance))
 	add("GET", "/shoal/v1/nodes/{id}/last-image-copies", objectReader(a, query.FindNode, a.lastImageCopies))
+	add("GET", "/shoal/v1/nodes/{id}/containers/{container}/anonymous-data", objectReader(a, query.FindNode, a.anonymousData))
 }

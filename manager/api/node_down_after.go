@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"shoal/api"
-	"shoal/manager/control"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
 )
 

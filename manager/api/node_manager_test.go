@@ -8,7 +8,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/manager/api"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -25,11 +25,11 @@ func TestANodeSaysWhatItsVoteIsWorth(t *testing.T) {
 		"VsVV":  "non-voting manager: quorum is not affected",
 	} {
 		down := func(n *state.Node) { n.DownSince = time.Date(2026, 12, 24, 0, 0, 0, 0, time.UTC) }
-		objects, peers := []state.Object{clusterObject()}, []api.Peer{}
+		objects, peers := []state.Object{clusterObject()}, []query.Peer{}
 		for i, l := range managers {
 			id := "m" + string(rune('1'+i))
 			objects = append(objects, statetest.Node(id, statetest.Manager, down))
-			peers = append(peers, api.Peer{NodeID: id, Leader: i == 0, Reachable: l == 'V' || l == 'S', Standby: l == 'S' || l == 's'})
+			peers = append(peers, query.Peer{NodeID: id, Leader: i == 0, Reachable: l == 'V' || l == 'S', Standby: l == 'S' || l == 's'})
 		}
 		h := newHarness(t, objects...)
 		h.peers = peers

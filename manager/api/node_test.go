@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"shoal/manager/api"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -86,7 +87,7 @@ func TestManagerStatusComesFromTheConsensus(t *testing.T) {
 		n.Addr, n.ManagerStatus = "10.0.0.9:2377", &swarm.ManagerStatus{Leader: true, Addr: "stored"}
 	}
 	h := newHarness(t, statetest.Node("m1", statetest.Manager), statetest.Node("m2", statetest.Manager, stale), statetest.Node("w1", stale))
-	h.peers = []api.Peer{{NodeID: "m1", Addr: "10.0.0.1:2377", Leader: true, Reachable: true}, {NodeID: "m2"}}
+	h.peers = []query.Peer{{NodeID: "m1", Addr: "10.0.0.1:2377", Leader: true, Reachable: true}, {NodeID: "m2"}}
 	for id, want := range map[string]*swarm.ManagerStatus{
 		"m1": {Leader: true, Reachability: swarm.ReachabilityReachable, Addr: "10.0.0.1:2377"},
 		"m2": {Reachability: swarm.ReachabilityUnreachable, Addr: "10.0.0.9:2377"},
@@ -137,7 +138,7 @@ func TestManagerIsDemotedWhenTheOthersHaveAQuorum(t *testing.T) {
 	} {
 		h := newHarness(t, objs...)
 		for _, id := range []string{"m1", "m2", "m3"} {
-			h.peers = append(h.peers, api.Peer{NodeID: id, Leader: id == "m1", Reachable: strings.Contains(c.reachable, id)})
+			h.peers = append(h.peers, query.Peer{NodeID: id, Leader: id == "m1", Reachable: strings.Contains(c.reachable, id)})
 		}
 		for _, id := range c.demote {
 			if err := h.docker.NodeUpdate(t.Context(), id, h.store.View().Node(id).Version, worker); err != nil {
@@ -185,8 +186,8 @@ func TestDemotionWaitsUntilANewLeaderKnowsItsPeers(t *testing.T) {
 	a, err := api.New(api.Config{
 		Store:      store,
 		AwaitPeers: func(context.Context) { hasResponded = true },
-		Peers: func() []api.Peer {
-			return []api.Peer{{NodeID: "m1", Leader: true}, {NodeID: "m2", Reachable: hasResponded}}
+		Peers: func() []query.Peer {
+			return []query.Peer{{NodeID: "m1", Leader: true}, {NodeID: "m2", Reachable: hasResponded}}
 		},
 	})
 	if err != nil {
@@ -205,8 +206,8 @@ func TestDemotionWaitsUntilANewLeaderKnowsItsPeers(t *testing.T) {
 func TestRemovalWaitsForTheDemotion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := statetest.New(statetest.Node("m1", statetest.Manager), statetest.Node("m2", statetest.Down))
-		peers := []api.Peer{{NodeID: "m1", Leader: true}, {NodeID: "m2"}}
-		a, err := api.New(api.Config{Store: store, Peers: func() []api.Peer { return peers }})
+		peers := []query.Peer{{NodeID: "m1", Leader: true}, {NodeID: "m2"}}
+		a, err := api.New(api.Config{Store: store, Peers: func() []query.Peer { return peers }})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,11 +9,11 @@ import (
 	"shoal/api/failure"
 	"shoal/api/notify"
 	"shoal/api/rollout"
+	"shoal/core/taskstate"
 	"shoal/internal/apierr"
-	"shoal/internal/taskstate"
-	"shoal/manager/control"
-	"shoal/manager/internal/remote/failurelog"
-	"shoal/manager/query"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/remote/failurelog"
 	"shoal/raftstore/state"
 )
 
@@ -33,9 +33,6 @@ func listFailures(v *state.View, r *http.Request) (failure.History, error) {
 	withLogs, errLogs := boolParam(r, "logs")
 	if err := cmp.Or(errLimit, errLogs); err != nil {
 		return failure.History{}, err
-	}
-	if !v.HasLevel(state.LevelFailures) {
-		return failure.History{}, apierr.Precondition(`failures are not recorded yet: upgrade all managers, then run "shoal cluster finalize"`)
 	}
 	q := failure.Query{Service: r.FormValue("service"), Stack: r.FormValue("stack"), Task: r.FormValue("task"), Limit: limit, Logs: withLogs}
 	return query.Failures(v, q, time.Now())

@@ -7,7 +7,7 @@ import (
 
 	"shoal/api/overview"
 	"shoal/internal/apierr"
-	"shoal/manager/query"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 
@@ -20,15 +20,14 @@ func (a *API) overview(v *state.View, r *http.Request) (overview.Overview, error
 	if err != nil {
 		return out, err
 	}
-	problems, err := a.problems(r.Context())
-	worst := worstByObject(problems)
+	worst := worstByObject(a.problems(r.Context()))
 	for i := range out.Nodes {
 		out.Nodes[i].Problem = worst[out.Nodes[i].ID]
 	}
 	for i := range out.Services {
 		out.Services[i].Problem = worst[out.Services[i].ID]
 	}
-	return out, err
+	return out, nil
 }
 
 func overviewQuery(r *http.Request) (q overview.Query, err error) {

@@ -9,16 +9,16 @@ import (
 	"shoal/api/notify"
 	"shoal/api/volumespec"
 	"shoal/manager/authz"
-	"shoal/manager/binding"
+	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
 )
 
 // problems returns those that the caller may see, the most serious first.
-func (a *API) problems(ctx context.Context) ([]api.Problem, error) {
+func (a *API) problems(ctx context.Context) []api.Problem {
 	if a.config.Problems == nil {
-		return nil, nil
+		return nil
 	}
-	return a.config.Problems(ctx, authz.CallerOf(ctx).Rights)
+	return a.config.Problems(authz.CallerOf(ctx).Rights)
 }
 
 // worstByObject returns the most serious problem of each object, by its ID.

@@ -6,7 +6,7 @@ import (
 	"shoal/api/quotaspec"
 	"shoal/internal/apierr"
 	"shoal/manager/authz"
-	"shoal/manager/internal/rules/quota"
+	"shoal/manager/plan/quota"
 	"shoal/raftstore/state"
 )
 

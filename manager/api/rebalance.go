@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"shoal/internal/apierr"
-	"shoal/manager/control"
-	"shoal/manager/query"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 

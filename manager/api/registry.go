@@ -6,7 +6,7 @@ import (
 
 	"shoal/api/imagespec"
 	"shoal/internal/apierr"
-	"shoal/manager/internal/controllers/registrylogin"
+	"shoal/manager/controller/registrylogin"
 	"shoal/raftstore/state"
 )
 

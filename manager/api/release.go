@@ -11,17 +11,17 @@ import (
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/manager/allocator"
-	"shoal/manager/internal/controllers/gitsource"
-	"shoal/manager/internal/rules/audit"
-	"shoal/manager/release"
+	"shoal/manager/controller/gitsource"
+	"shoal/manager/controller/release"
+	"shoal/manager/plan/audit"
+	"shoal/manager/task/allocator"
 	"shoal/raftstore/state"
 )
 
 func (a *API) addReleaseRoutes(add func(method, pattern string, h handler)) {
 	const path = "/shoal/v1/releases/{name}"
 	add("GET", "/shoal/v1/releases", a.withView(a.listReleases))
-	add("GET", path, inspector(a, release.Find, func(_ *state.View, r *state.Release) appspec.Release { return r.Release }))
+	add("GET", path, inspector(a, release.Find, release.Present))
 	add("GET", path+"/drift", inspector(a, release.Find, func(v *state.View, r *state.Release) stackspec.Plan {
 		return release.Drift(v.Whole(), r, time.Now())
 	}))
@@ -47,7 +47,7 @@ func (a *API) record(ctx context.Context, what string) error {
 func (a *API) listReleases(w http.ResponseWriter, _ *http.Request, v *state.View) error {
 	list := []appspec.Release{}
 	for stored := range v.Releases() {
-		list = append(list, stored.Release)
+		list = append(list, release.Present(v, stored))
 	}
 	return writeJSON(w, list)
 }
@@ -109,6 +109,10 @@ func changeRelease[T interface{ Common() appspec.Options }](a *API, plan func(*r
 	})
 }
 
+func (a *API) releaseRequest(r *http.Request, hosts []allocator.HostNetwork) release.Request {
+	return release.Request{Name: r.PathValue("name"), ID: id.New(), Volumes: a.config.VolumeOperations.Planner, Author: audit.Author(r), Hosts: hosts}
+}
+
 // writeRelease starts an operation, or only returns its plan.
 func (a *API) writeRelease(w http.ResponseWriter, r *http.Request, body []byte, o appspec.Options, hosts []allocator.HostNetwork,
 	plan func(*release.Planner) (appspec.Result, error),
@@ -116,8 +120,7 @@ func (a *API) writeRelease(w http.ResponseWriter, r *http.Request, body []byte, 
 	if err := release.CheckOptions(o); err != nil {
 		return err
 	}
-	request := release.Request{Name: r.PathValue("name"), ID: id.New(), Volumes: a.config.VolumeOperations.Planner, Hosts: hosts}
-	request.Author = audit.Author(r)
+	request := a.releaseRequest(r, hosts)
 	run := func(v *state.View) ([]state.Change, outcome, error) {
 		p := release.NewPlanner(v, request, time.Now())
 		result, err := plan(p)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"shoal/api/volumespec"
-	"shoal/manager/query"
-	"shoal/manager/volume/operation"
+	"shoal/manager/controller/volume/operation"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 

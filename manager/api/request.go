@@ -11,8 +11,8 @@ import (
 	"shoal/api"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/httperr"
-	"shoal/manager/validate"
+	"shoal/internal/net/httperr"
+	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
 )
 
@@ -48,7 +48,10 @@ func (a *API) write(r *http.Request, body []byte, plan writePlan) (outcome, erro
 			}
 		}
 		changes, o, err := plan(v)
-		err = checkSent(r.Context(), v, changes, err)
+		if err == nil {
+			err = a.checkSnapshots(v, changes)
+		}
+		err = checkSent(r.Context(), v, err)
 		_, later := errors.AsType[notYet](err)
 		if refused = err; err != nil && repeated && !later {
 			return []state.Change{state.Put(&state.Request{ID: key, Status: httperr.Status(err), Body: httperr.Body(err)})}, nil
@@ -85,12 +88,14 @@ func (n notYet) Unwrap() error { return n.error }
 
 // writeOnceFree is write for what has to wait, for a while, until something else has
 // gone: leaving says that nothing but that is against the write.
-func (a *API) writeOnceFree(w http.ResponseWriter, r *http.Request, wait time.Duration, plan func(*state.View) (changes []state.Change, o outcome, leaving bool, err error)) error {
+func (a *API) writeOnceFree(w http.ResponseWriter, r *http.Request, body []byte, wait time.Duration,
+	plan func(*state.View) (changes []state.Change, o outcome, leaving bool, err error),
+) error {
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
 	for over := false; ; {
 		changed, again := a.config.Store.Changed(), false
-		out, err := a.write(r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+		out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
 			changes, o, leaving, err := plan(v)
 			if again = err != nil && leaving && !over; again {
 				err = notYet{err}

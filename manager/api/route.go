@@ -10,14 +10,14 @@ import (
 	"strings"
 	"time"
 
+	"shoal/api"
 	"shoal/api/ingress"
+	"shoal/core/noderpc"
 	"shoal/internal/apierr"
-	"shoal/internal/noderpc"
-	"shoal/manager/binding"
-	"shoal/manager/control"
-	"shoal/manager/internal/remote/proxyreport"
-	"shoal/manager/query"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/validate"
+	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
 )
 
@@ -25,7 +25,7 @@ import (
 func (a *API) askProxies(ctx context.Context, nodes []*state.Node, rawQuery string) []noderpc.Reply[ingress.Report] {
 	fanout := noderpc.Fanout[*state.Node]{Nodes: nodes, Down: binding.Down, Timeout: 4 * time.Second}
 	return noderpc.Each(ctx, fanout, func(ctx context.Context, n *state.Node) (ingress.Report, error) {
-		return proxyreport.Get(ctx, a.config.Nodes, n, rawQuery)
+		return ProxyReport(ctx, a.config.Nodes, n, rawQuery)
 	})
 }
 
@@ -71,7 +71,7 @@ func (a *API) routeStatus(ctx context.Context, v *state.View) ingress.Status {
 	}
 	slices.SortFunc(status.Nodes, func(a, b ingress.NodeStatus) int { return cmp.Compare(a.Name, b.Name) })
 	status.Routes = query.Routes(v, reports, time.Now())
-	problems, _ := a.problems(ctx) // the routes are useful without them
+	problems := a.problems(ctx)
 	addRouteProblems(status.Routes, problems)
 	return status
 }
@@ -90,9 +90,7 @@ func routedHost(v *state.View, name string) string {
 func routeSettings(v *state.View, _ *http.Request) (ingress.StoredSettings, error) {
 	cluster, issuer := query.Deref(v.Cluster()), query.Deref(v.Whole().Issuer())
 	stored := ingress.StoredSettings{Version: cluster.Version.Index, Settings: cluster.Routing, RootCert: string(issuer.RootCert)}
-	if v.HasLevel(state.LevelExtendedRoutes) { // before that, an older leader could get the update
-		stored.Level = state.LevelExtendedRoutes
-	}
+	stored.Level = api.OldestLevel // its leader ignores an update that clears a setting without it
 	return stored, nil
 }
 

@@ -158,7 +158,7 @@ func TestBadRunSpecsAreRefused(t *testing.T) {
 		want string
 	}{
 		{runspec.Spec{Pull: "sometimes"}, nil, `invalid Run.Pull "sometimes", allowed values are always, missing and never`},
-		{runspec.Spec{Platform: "Linux/arm64"}, nil, `invalid Run.Platform "Linux/arm64"`},
+		{runspec.Spec{Platform: "linux/arm 64"}, nil, `invalid Run.Platform "linux/arm 64"`},
 		{runspec.Spec{Platform: "a/b/c/d"}, nil, `invalid Run.Platform`},
 		{runspec.Spec{ImageID: "web:1"}, nil, `invalid Run.ImageID "web:1", expected sha256:`},
 		{runspec.Spec{ImageID: "sha256:" + strings.Repeat("a", 64), Pull: "always"}, nil, `Run.ImageID refers to a local image, but Run.Pull is always`},

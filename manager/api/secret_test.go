@@ -15,8 +15,8 @@ import (
 	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/swarm"
 
+	types "shoal/api"
 	"shoal/api/stackspec"
-	"shoal/manager/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -171,7 +171,7 @@ func TestAnswersAreNotStoredObjects(t *testing.T) {
 	}
 	for _, typ := range []reflect.Type{
 		reflect.TypeFor[swarm.Service](), reflect.TypeFor[swarm.Node](), reflect.TypeFor[swarm.Task](), reflect.TypeFor[swarm.Swarm](),
-		reflect.TypeFor[swarm.ServiceCreateResponse](), reflect.TypeFor[swarm.ServiceUpdateResponse](), reflect.TypeFor[api.Why](), reflect.TypeFor[swarm.Secret](), reflect.TypeFor[swarm.Config](), reflect.TypeFor[api.ValueSet](), reflect.TypeFor[[]api.ValueVersion](), reflect.TypeFor[events.Message](),
+		reflect.TypeFor[swarm.ServiceCreateResponse](), reflect.TypeFor[swarm.ServiceUpdateResponse](), reflect.TypeFor[types.Why](), reflect.TypeFor[swarm.Secret](), reflect.TypeFor[swarm.Config](), reflect.TypeFor[types.ValueSet](), reflect.TypeFor[[]types.ValueVersion](), reflect.TypeFor[events.Message](),
 		reflect.TypeFor[stackspec.Stack](), reflect.TypeFor[stackspec.Plan](), reflect.TypeFor[[]stackspec.Revision](),
 	} {
 		walk(typ.String(), typ)

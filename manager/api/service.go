@@ -12,9 +12,9 @@ import (
 
 	"shoal/api"
 	"shoal/internal/id"
-	"shoal/manager/control"
-	"shoal/manager/query"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
 )
 
@@ -85,7 +85,7 @@ func (a *API) prepareService(r *http.Request, spec *api.ServiceSpec) []string {
 	proposed.Spec = spec.ServiceSpec
 	proposed.SetSettings(spec.Settings)
 	return slices.Concat(warnings, validate.LabelWarnings(spec), control.Warnings(v, spec), control.RouteWarnings(v, &proposed),
-		control.SplitWarnings(v, &proposed), a.unknownPeers(r.Context(), spec))
+		a.unknownPeers(r.Context(), spec))
 }
 
 // unknownPeers warns of the services in a network policy that the caller cannot find.

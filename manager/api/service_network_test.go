@@ -9,8 +9,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/internal/taskstate"
-	"shoal/manager/allocator"
+	"shoal/core/taskstate"
+	"shoal/manager/task/allocator"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -188,7 +188,7 @@ func TestTasksShowTheirNetworks(t *testing.T) {
 func TestWhyNewTasksWait(t *testing.T) {
 	stuck := func(err string) *state.Task {
 		return statetest.Task("t1", "web", 1, "", func(t *state.Task) {
-			t.Status = taskstate.Status{State: taskstate.New, Message: allocator.MessageWaiting, Err: err}
+			t.Status = taskstate.Status{State: taskstate.New, Reason: taskstate.ReasonNoAddress, Message: allocator.MessageWaiting, Err: err}
 		})
 	}
 	on := func(ids ...string) func(*swarm.ServiceSpec) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/manager/api"
+	"shoal/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

@@ -12,9 +12,9 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
-	"shoal/manager/control"
-	"shoal/manager/query"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
 )
 

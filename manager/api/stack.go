@@ -12,15 +12,15 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/id"
 	"shoal/manager/authz"
-	"shoal/manager/control"
-	"shoal/manager/internal/controllers/gitsource"
-	"shoal/manager/internal/rules/audit"
-	"shoal/manager/internal/rules/reference"
-	"shoal/manager/query"
-	"shoal/manager/rbac"
-	"shoal/manager/release"
-	"shoal/manager/stack/deploy"
-	"shoal/manager/validate"
+	"shoal/manager/controller/gitsource"
+	"shoal/manager/controller/release"
+	"shoal/manager/plan/audit"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/deploy"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/rbac"
+	"shoal/manager/plan/reference"
+	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
 )
 
@@ -31,6 +31,8 @@ func (a *API) addStackRoutes(add func(method, pattern string, h handler)) {
 	add("DELETE", "/shoal/v1/stacks/{name}", a.removeStack)
 	add("GET", "/shoal/v1/stacks/{name}/revisions", reader(a, stackRevisions))
 	add("GET", "/shoal/v1/stacks/{name}/volumes", reader(a, stackVolumes))
+	add("GET", "/shoal/v1/stacks/{name}/variables", reader(a, stackVariables))
+	add("GET", "/shoal/v1/stacks/{name}/inputs", a.withView(a.stackInputs))
 	add("POST", "/shoal/v1/stacks/{name}/rollback", a.rollBackStack)
 	add("POST", "/shoal/v1/stacks/{name}/promote", a.promoteStack)
 	add("POST", "/shoal/v1/stacks/{name}/abort", a.steerStack(control.PlanStackAbort))
@@ -125,6 +127,9 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 	if err := checkCommit(d.Commit); err != nil {
 		return err
 	}
+	if err := checkInputs(a.config.Store.View(), name, &d); err != nil {
+		return err
+	}
 	if err := deploy.CheckStack(name, &d.Spec); err != nil {
 		return err
 	}
@@ -133,12 +138,19 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 	return a.writeStack(w, r, body, d.Plan, d.Message, func(v *state.View) (*deploy.StackPlan, error) {
 		request := d
 		request.Commit = commitOf(v, r, d.Commit)
+		request.Inputs = inputsToStore(v, r, name, &d)
+		request.KeepServices = d.KeepServices || d.Inputs == nil
 		p, err := deploy.PlanDeploy(v, name, &request, hosts, time.Now(), id.New)
 		if err != nil {
 			return nil, err
 		}
 		if err := checkReadable(v, r, p.ReadFrom); err != nil {
 			return nil, err
+		}
+		if d.FromStoredFiles {
+			if err := checkRightsOfFiles(v, name, p.Changes); err != nil {
+				return nil, err
+			}
 		}
 		warnings, err := gitsource.CheckAdoption(v, name, authz.CallerOf(r.Context()).Credential, d.Spec, p.Out.Actions)
 		p.Out.Warnings = append(p.Out.Warnings, warnings...)
@@ -177,12 +189,28 @@ func (a *API) rollBackStack(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	request := deploy.Rollback{To: to, RerunJobs: rerun, Hosts: a.hostNetworks(r.Context())}
-	refusal := a.checkStackImages(r.Context(), name, to)
+	withData, err := boolParam(r, "with-data")
+	if err != nil {
+		return err
+	}
+	request := deploy.Rollback{To: to, RerunJobs: rerun, WithData: withData, Hosts: a.hostNetworks(r.Context())}
+	refusal := a.checkStackImages(r.Context(), name, request)
 	return a.writeStack(w, r, nil, plan, r.URL.Query().Get("message"), func(v *state.View) (*deploy.StackPlan, error) {
-		p, err := deploy.PlanRollback(v, name, request, time.Now(), id.New)
+		p, err := release.PlanStackRollback(v, a.releaseRequest(r, request.Hosts), request, time.Now())
+		if err == nil && p.Restore != nil {
+			err = a.checkRestore(p, r)
+		}
 		return p, cmp.Or(err, refusal)
 	})
+}
+
+// checkRestore refuses, before any service stops, a restore that cannot succeed or that the caller could not start.
+func (a *API) checkRestore(p *deploy.StackPlan, r *http.Request) error {
+	planner := a.config.VolumeOperations.Planner(p.After(), id.New(), time.Now())
+	if _, err := planner.RestoreData(p.Restore.Snapshots, state.DataChange{}); err != nil {
+		return err
+	}
+	return rbac.Admit(p.After(), authz.CallerOf(r.Context()).Rights, planner.Changes())
 }
 
 // maxMessageBytes has room for the message of a commit.
@@ -218,8 +246,10 @@ func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, on
 			return nil, outcome{}, err
 		}
 		p.Attribute(audit.Author(r), strings.ToValidUTF8(message, "\uFFFD"))
-		p.Out.Warnings = append(p.Out.Warnings, release.StackWarnings(v, r.PathValue("name"))...)
-		if p.Out.Changed {
+		if !p.IsRelease() {
+			p.Out.Warnings = append(p.Out.Warnings, release.StackWarnings(v, r.PathValue("name"))...)
+		}
+		if p.Out.Changed && !p.FromStoredFiles { // a source uses the stored variables
 			p.Out.Warnings = append(p.Out.Warnings, gitsource.StackWarnings(v, r.PathValue("name"), authz.CallerOf(r.Context()).Credential)...)
 		}
 		changes, err := withAcceptance(v, r, p.Changes, p.Out.Revision)

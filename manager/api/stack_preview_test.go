@@ -20,11 +20,11 @@ import (
 
 	types "shoal/api"
 	"shoal/api/stackspec"
-	"shoal/internal/taskstate"
-	"shoal/manager/allocator"
+	"shoal/core/taskstate"
 	"shoal/manager/api"
-	"shoal/manager/orchestrator"
-	"shoal/manager/scheduler"
+	"shoal/manager/task/allocator"
+	"shoal/manager/task/orchestrator"
+	"shoal/manager/task/scheduler"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

@@ -12,7 +12,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/stackspec"
-	"shoal/manager/allocator"
+	"shoal/manager/task/allocator"
 	"shoal/raftstore/state"
 )
 
@@ -70,7 +70,7 @@ func appSpec(password string) stackspec.Spec {
 	web.TaskTemplate.ContainerSpec.Configs = []*swarm.ConfigReference{{ConfigName: "app_conf", File: &swarm.ConfigReferenceFileTarget{Name: "/conf"}}}
 	return stackspec.Spec{
 		Services: []stackspec.Service{
-			{ServiceSpec: web, Settings: api.Settings{DependsOn: []api.Dependency{{Service: "app_db", Condition: api.Started, Restart: true}}}},
+			{ServiceSpec: web, DependsOn: []api.Dependency{{Service: "app_db", Condition: api.Started, Restart: true}}},
 			{ServiceSpec: db},
 		},
 		Networks: []network.CreateRequest{{Name: "app_default"}},

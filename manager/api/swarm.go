@@ -8,10 +8,10 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
-	"shoal/manager/allocator"
-	"shoal/manager/control"
-	"shoal/manager/query"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/validate"
+	"shoal/manager/task/allocator"
 	"shoal/raftstore/state"
 )
 

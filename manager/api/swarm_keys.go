@@ -8,7 +8,7 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
-	"shoal/manager/control"
+	"shoal/manager/plan/control"
 	"shoal/raftstore/state"
 )
 

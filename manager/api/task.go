@@ -3,7 +3,7 @@ package api
 import (
 	"net/http"
 
-	"shoal/manager/query"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 

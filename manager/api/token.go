@@ -9,10 +9,10 @@ import (
 	"shoal/api/access"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 	"shoal/manager/authz"
-	"shoal/manager/control"
-	"shoal/manager/internal/rules/lineage"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/lineage"
 	"shoal/raftstore/state"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"shoal/api/access"
 	"shoal/internal/apierr"
-	"shoal/internal/plain"
+	"shoal/internal/text/plain"
 	"shoal/manager/authz"
-	"shoal/manager/internal/rules/lineage"
+	"shoal/manager/plan/lineage"
 	"shoal/raftstore/state"
 )
 

@@ -8,11 +8,12 @@ import (
 	"github.com/docker/docker/api/types/versions"
 
 	"shoal/api"
+	"shoal/core/apiversion"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/manager/control"
-	"shoal/manager/query"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
 )
 
@@ -94,8 +95,8 @@ func (a *API) createValue(k query.ValueKind) handler {
 		if err != nil {
 			return err
 		}
-		if spec.Templating != nil && versions.LessThan(Version(r), "1.37") {
-			return apierr.Invalid("%s templating is not supported on the specified API version: %s", k, Version(r))
+		if spec.Templating != nil && versions.LessThan(apiversion.Version(r), "1.37") {
+			return apierr.Invalid("%s templating is not supported on the specified API version: %s", k, apiversion.Version(r))
 		}
 		if err := validate.CheckValue(k, spec); err != nil {
 			return err

@@ -14,7 +14,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/manager/api"
+	"shoal/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

@@ -10,13 +10,13 @@ import (
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/manager/control"
-	"shoal/manager/query"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
 )
 
-// volumeReleaseWait is how long a removal waits for the tasks of a removed service to stop.
+// volumeReleaseWait is how long a request waits for the tasks of a removed service to stop, or for a removed volume to be set aside.
 const volumeReleaseWait = 20 * time.Second
 
 func (a *API) addVolumeRoutes(add func(method, pattern string, h handler)) {
@@ -27,7 +27,7 @@ func (a *API) addVolumeRoutes(add func(method, pattern string, h handler)) {
 	add("DELETE", volumes+"/{id}", a.removeVolume)
 	add("POST", volumes+"/{id}/resize", writer(a, func(s *volumespec.Resize) error { return validate.VolumeSize(s.Size) }, resizeVolume))
 	add("POST", volumes+"/{id}/rebind", writer(a, func(*volumespec.Rebind) error { return nil }, rebindVolume))
-	add("POST", volumes+"/{id}/undelete", writer(a, checkUndelete, undeleteVolume))
+	add("POST", volumes+"/{id}/undelete", withBody(a.undeleteVolume))
 	add("GET", claims, reader(a, a.listClaims))
 	add("POST", claims, a.createClaim)
 	add("GET", claims+"/{id}", inspector(a, query.FindClaim, a.presentClaim))
@@ -44,7 +44,7 @@ func (a *API) addVolumeRoutes(add func(method, pattern string, h handler)) {
 
 // removeWhenStopped commits a removal, and waits for tasks that are stopping.
 func (a *API) removeWhenStopped(w http.ResponseWriter, r *http.Request, plan func(*state.View) ([]state.Change, error)) error {
-	return a.writeOnceFree(w, r, volumeReleaseWait, func(v *state.View) ([]state.Change, outcome, bool, error) {
+	return a.writeOnceFree(w, r, nil, volumeReleaseWait, func(v *state.View) ([]state.Change, outcome, bool, error) {
 		changes, err := plan(v)
 		return changes, outcome{status: http.StatusOK}, errors.Is(err, control.ErrStopping), err
 	})
@@ -61,7 +61,7 @@ func (a *API) listVolumes(w http.ResponseWriter, r *http.Request, v *state.View)
 			list = append(list, query.PresentVolume(v, p, a.config.VolumeUsage))
 		}
 	}
-	problems, _ := a.problems(r.Context()) // the volumes are useful without them
+	problems := a.problems(r.Context())
 	addVolumeProblems(list, problems)
 	slices.SortStableFunc(list, func(x, y volumespec.Volume) int { return strings.Compare(x.Name+" "+x.Ref, y.Name+" "+y.Ref) })
 	return writeJSON(w, list)
@@ -120,13 +120,14 @@ func rebindVolume(v *state.View, r *http.Request, in volumespec.Rebind) ([]state
 	return control.PlanVolumeRebind(v, r.PathValue("id"), in, id.New(), time.Now())
 }
 
-func checkUndelete(in *volumespec.Undelete) error {
-	if in.As == "" {
-		return nil
+func (a *API) undeleteVolume(w http.ResponseWriter, r *http.Request, in volumespec.Undelete, body []byte) error {
+	if in.As != "" {
+		if err := validate.VolumeName("volume name", in.As); err != nil {
+			return err
+		}
 	}
-	return validate.VolumeName("volume name", in.As)
-}
-
-func undeleteVolume(v *state.View, r *http.Request, in volumespec.Undelete) ([]state.Change, error) {
-	return control.PlanVolumeUndelete(v, r.PathValue("id"), in.As, id.New())
+	return a.writeOnceFree(w, r, body, volumeReleaseWait, func(v *state.View) ([]state.Change, outcome, bool, error) {
+		changes, err := control.PlanVolumeUndelete(v, r.PathValue("id"), in.As, id.New())
+		return changes, outcome{status: http.StatusOK}, errors.Is(err, control.ErrSettingAside), err
+	})
 }

@@ -12,10 +12,10 @@ import (
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/manager/binding"
-	"shoal/manager/control"
-	"shoal/manager/query"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/validate"
+	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
 )
 

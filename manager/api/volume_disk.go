@@ -9,9 +9,9 @@ import (
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/manager/control"
-	"shoal/manager/query"
-	"shoal/manager/validate"
+	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
 )
 

@@ -8,9 +8,9 @@ import (
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/manager/authz"
-	"shoal/manager/query"
-	"shoal/manager/rbac"
-	"shoal/manager/volume/operation"
+	"shoal/manager/controller/volume/operation"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/rbac"
 	"shoal/raftstore/state"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"shoal/api/volumespec"
 	"shoal/internal/id"
-	"shoal/manager/volume/operation"
+	"shoal/manager/controller/volume/operation"
 	"shoal/raftstore/state"
 )
 
@@ -39,10 +39,7 @@ func (a *API) addVolumeOperationRoutes(add func(method, pattern string, h handle
 func (a *API) commitOperation(w http.ResponseWriter, r *http.Request, body []byte, plan func(*state.View, *operation.Planner) ([]byte, error)) error {
 	seed, now := id.New(), time.Now().UTC()
 	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
-		pl, err := a.config.VolumeOperations.Planner(v, seed, now)
-		if err != nil {
-			return nil, outcome{}, err
-		}
+		pl := a.config.VolumeOperations.Planner(v, seed, now)
 		response, err := plan(v, pl)
 		return pl.Changes(), outcome{http.StatusOK, response}, err
 	})
@@ -67,7 +64,7 @@ func (a *API) readingPlanner(ctx context.Context) (*operation.Planner, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.config.VolumeOperations.Planner(v, id.New(), time.Now())
+	return a.config.VolumeOperations.Planner(v, id.New(), time.Now()), nil
 }
 
 func (a *API) restoreVolume(w http.ResponseWriter, r *http.Request, request volumespec.Restore, body []byte) error {
@@ -143,4 +140,9 @@ func (a *API) listVolumeBackups(w http.ResponseWriter, r *http.Request) error {
 
 func (a *API) listVolumeOperations(w http.ResponseWriter, _ *http.Request, v *state.View) error {
 	return writeJSON(w, a.config.VolumeOperations.List(v))
+}
+
+// checkSnapshots refuses a request that changes services if there is no room for the snapshots that precede that.
+func (a *API) checkSnapshots(v *state.View, changes []state.Change) error {
+	return a.config.VolumeOperations.Planner(v, "", time.Now()).CheckChanges(changes)
 }

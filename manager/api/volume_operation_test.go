@@ -7,16 +7,16 @@ import (
 	"testing"
 
 	shoal "shoal/api"
-	"shoal/api/assignment"
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/assignment"
+	"shoal/core/volumerpc"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
 
 func volumeOperationHarness(t *testing.T) *harness {
 	t.Helper()
-	cluster := &state.Cluster{FeatureLevel: state.LevelVolumes}
+	cluster := &state.Cluster{FeatureLevel: state.Level}
 	cluster.ID = "cluster"
 	h := newHarness(t, cluster, &state.PersistentVolume{
 		ID: "v1", Name: "db", Phase: volumespec.Ready,

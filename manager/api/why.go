@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"shoal/api"
-	"shoal/manager/explain"
-	"shoal/manager/query"
+	"shoal/manager/plan/explain"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 
@@ -46,7 +46,7 @@ func (a *API) whyStack(ctx context.Context, v *state.View, name string) (api.Why
 
 // problemsOf returns what is wrong with some services or nodes, their volumes and their routes.
 func (a *API) problemsOf(ctx context.Context, v *state.View, ids ...string) []string {
-	problems, _ := a.problems(ctx) // the explanation is useful without them
+	problems := a.problems(ctx)
 	lines := problemEvidence(v, problems, ids...)
 	if slices.ContainsFunc(ids, func(id string) bool { return v.Service(id).Routed() }) {
 		lines = append(lines, a.routeProblems(ctx, v, ids...)...)

@@ -9,8 +9,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/internal/taskstate"
-	"shoal/manager/api"
+	"shoal/api"
+	"shoal/core/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -19,9 +19,22 @@ import (
 func ended(s taskstate.State, ago time.Duration, exit int, err string) func(*state.Task) {
 	return func(t *state.Task) {
 		t.Desired = taskstate.Shutdown
-		t.Status = taskstate.Status{State: s, At: time.Now().Add(-ago), ExitCode: exit, Err: err, ContainerID: "c-" + t.ID}
+		t.Status = taskstate.Status{State: s, At: time.Now().Add(-ago), ExitCode: exit, Err: err, Reason: reasonOf(err), ContainerID: "c-" + t.ID}
 		t.CreatedAt = t.Status.At
 	}
+}
+
+// reasonOf returns the reason that a worker reports with an error.
+func reasonOf(err string) taskstate.Reason {
+	switch {
+	case strings.Contains(err, "unhealthy"):
+		return taskstate.ReasonUnhealthy
+	case strings.Contains(err, "out of memory"):
+		return taskstate.ReasonOOM
+	case strings.Contains(err, "non-zero exit"):
+		return taskstate.ReasonExited
+	}
+	return taskstate.NoReason
 }
 
 func TestWhyHearsTheContainerThatItIsAbout(t *testing.T) {

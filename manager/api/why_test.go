@@ -10,8 +10,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/internal/taskstate"
-	"shoal/manager/api"
+	"shoal/api"
+	"shoal/core/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -32,6 +32,9 @@ func (h *harness) why(ref string) (why api.Why) {
 func pending(err string) func(*state.Task) {
 	return func(t *state.Task) {
 		t.Status = taskstate.Status{State: taskstate.Pending, Message: "pending task scheduling", Err: err}
+		if err != "" {
+			t.Status.Reason = taskstate.ReasonNoNode
+		}
 	}
 }
 
@@ -195,7 +198,7 @@ func TestWhyEnded(t *testing.T) {
 	} {
 		web, webRev := statetest.Service("web", 1)
 		h := newHarness(t, web, webRev, statetest.Node("n1"), statetest.Task("t1", "web", 1, "n1", func(t *state.Task) {
-			t.Status = taskstate.Status{State: taskstate.Rejected, Err: err, ExitCode: 1}
+			t.Status = taskstate.Status{State: taskstate.Rejected, Err: err, ExitCode: 1, Reason: reasonOf(err)}
 		}))
 		got := h.why("web")
 		if !strings.Contains(got.Cause, "node n1 could not start the task: "+err) || !strings.Contains(got.Fix, fix) {

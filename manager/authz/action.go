@@ -32,7 +32,8 @@ func action(rt route.Route, requested string) string {
 	}
 	nouns := map[route.Resource]string{
 		route.Attachments: "network attachments", route.Cluster: "the cluster's settings", route.Credentials: "tokens and certificates",
-		route.DockerEngine: "a node's Docker Engine", route.ReleaseValues: "the values of releases", route.VolumeClasses: "volume classes",
+		route.DockerEngine: "a node's Docker Engine", route.ReleaseValues: "the values of releases", route.StackInputs: "the variables of stacks",
+		route.VolumeClasses: "volume classes",
 	}
 	return cmp.Or(named[path.Base(rt.Pattern)], cmp.Or(verbs[rt.Verb], string(rt.Verb))+" "+cmp.Or(nouns[rt.Resource], string(rt.Resource)))
 }

@@ -13,8 +13,8 @@ import (
 
 	"shoal/api/route"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
-	"shoal/internal/wire"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/wire"
 )
 
 // Authorize decides whether c may call a route. path is the requested path, for messages.

@@ -30,7 +30,7 @@ func TestForwardedCaller(t *testing.T) {
 	sent := http.Header{Header: {"set", "by the client"}}
 	user.SetHeader(sent)
 	if got := sent.Get(Header); got != user.Description {
-		t.Errorf("a level 1 leader reads %q", got)
+		t.Errorf("the first value is %q", got)
 	}
 	for name, c := range map[string]struct {
 		peer   Caller
@@ -38,14 +38,14 @@ func TestForwardedCaller(t *testing.T) {
 		values []string
 		want   Caller // zero: status 401
 	}{
-		"from a manager":         {manager, route.Impersonate, sent[Header], user},
-		"from a worker":          {worker, route.Impersonate, sent[Header], worker},
-		"without an identity":    {Caller{}, route.Impersonate, sent[Header], Caller{}},
-		"on another route":       {manager, route.Get, sent[Header], manager},
-		"the manager's own":      {manager, route.Impersonate, nil, manager},
-		"from a level 1 manager": {manager, route.Impersonate, []string{"client alice"}, Caller{Role: route.Manager, Name: "m1", Description: "client alice"}},
-		"malformed":              {manager, route.Impersonate, []string{"x", "{"}, Caller{}},
-		"unknown field":          {manager, route.Impersonate, []string{"x", `{"Role":"client","Unknown":1}`}, Caller{}},
+		"from a manager":      {manager, route.Impersonate, sent[Header], user},
+		"from a worker":       {worker, route.Impersonate, sent[Header], worker},
+		"without an identity": {Caller{}, route.Impersonate, sent[Header], Caller{}},
+		"on another route":    {manager, route.Get, sent[Header], manager},
+		"the manager's own":   {manager, route.Impersonate, nil, manager},
+		"only the text":       {manager, route.Impersonate, []string{"client alice"}, Caller{}},
+		"malformed":           {manager, route.Impersonate, []string{"x", "{"}, Caller{}},
+		"unknown field":       {manager, route.Impersonate, []string{"x", `{"Role":"client","Unknown":1}`}, Caller{}},
 	} {
 		var got Caller
 		mux := Bind([]route.Route{{Pattern: "/", Verb: c.verb, Roles: []route.Role{route.Manager, route.Worker}}},

@@ -12,14 +12,11 @@ import (
 
 	"shoal/api/access"
 	"shoal/api/route"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 )
 
 // Header carries the original caller in requests that a manager passes on. The
 // first value is the text for the audit log, and the second the Caller as JSON.
-//
-// Managers of feature level 1 read only the first value, and replace all values
-// when they forward. They would pass a separate header on as a client sent it.
 const Header = "X-Shoal-Who"
 
 // Caller is the identity behind a request. The zero value has no access.
@@ -82,9 +79,8 @@ func original(peer Caller, h http.Header) (Caller, error) {
 	switch {
 	case peer.Role != route.Manager || len(values) == 0:
 		return peer, nil
-	case len(values) == 1: // a manager of feature level 1 has authorized the request
-		peer.Description = values[0]
-		return peer, nil
+	case len(values) == 1:
+		return Caller{}, fmt.Errorf("the %s header has no caller: %w", Header, errdefs.ErrUnauthenticated)
 	}
 	c := Caller{Description: values[0]}
 	dec := json.NewDecoder(strings.NewReader(values[1]))

@@ -52,7 +52,7 @@ func (c Caller) CheckCredential(v *state.View, now time.Time) error {
 // Identity describes the caller to itself. v is only needed for a stored credential.
 func (c Caller) Identity(v *state.View) access.Identity {
 	if c.Credential == "" {
-		return access.Identity{Name: c.String(), Rights: access.Rights{Role: access.Admin}}
+		return access.Identity{Name: c.String(), Role: access.Admin}
 	}
 	if stored := v.Credential(c.Credential); stored != nil {
 		return stored.Identity

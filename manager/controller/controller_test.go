@@ -14,10 +14,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/manager/controller"
-	"shoal/manager/internal/leader"
-	"shoal/manager/internal/managertest"
+	"shoal/manager/managertest"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -135,7 +134,7 @@ func TestRejectedObjectDoesNotAffectOthers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store := &rejecting{Store: statetest.New(statetest.Node("n1"), &state.Network{Network: swarm.Network{ID: "net"}}), matches: matches}
+				store := &rejecting{Store: statetest.New(statetest.Node("n1"), &state.Network{ID: "net"}), matches: matches}
 				all := []string{"a", "b", "c"}
 				for _, id := range all {
 					store.Put(statetest.Service(id, 1, func(s *swarm.ServiceSpec) {
@@ -143,7 +142,7 @@ func TestRejectedObjectDoesNotAffectOthers(t *testing.T) {
 					}))
 					store.Put(statetest.Task("old-"+id, id, 9, "n1", statetest.Desired(taskstate.Remove), statetest.Observed(taskstate.Shutdown)))
 				}
-				term := managertest.Start(t, managertest.Config{Config: leader.Config{Store: store}})
+				term := managertest.Start(t, managertest.Config{Store: store})
 				failingObjects := func() float64 { return managertest.Sum(t, term.Registry, "shoal_controller_failing_objects") }
 				unfinished := func() []string {
 					return slices.DeleteFunc(slices.Clone(all), func(id string) bool {

@@ -8,8 +8,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
-	"shoal/manager/control"
 	"shoal/manager/controller"
+	"shoal/manager/plan/control"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"shoal/manager/controller"
-	"shoal/manager/internal/managertest"
+	"shoal/manager/managertest"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

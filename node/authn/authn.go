@@ -15,9 +15,9 @@ import (
 	"shoal/api/route"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/httperr"
-	"shoal/internal/pki"
-	"shoal/internal/wire"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/pki"
+	"shoal/internal/net/wire"
 	"shoal/manager"
 	"shoal/manager/authz"
 	"shoal/node/engineproxy"
@@ -134,7 +134,7 @@ func OnSourceSocket(next http.Handler) http.Handler {
 
 // checkSourceToken refuses the token of a Git source outside its task, because whoever can push is able to read it.
 func checkSourceToken(ctx context.Context, v *state.View, c *state.Credential) error {
-	if v.GitSourceOf(c) != nil && v.HasLevel(state.LevelGitUpdates) && ctx.Value(sourceSocketKey{}) == nil {
+	if v.GitSourceOf(c) != nil && ctx.Value(sourceSocketKey{}) == nil {
 		return errdefs.ErrUnauthenticated.WithMessage("the token of a Git source works only in its task: ask an admin for a token of your own")
 	}
 	return nil

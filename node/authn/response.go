@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"shoal/internal/httperr"
+	"shoal/internal/net/httperr"
 )
 
 // revocable is a response that cannot begin once valid has ended, so that the client can get the reason instead.

@@ -13,8 +13,8 @@ import (
 
 	"shoal/api"
 	"shoal/api/timeline"
-	"shoal/internal/author"
-	"shoal/internal/plain"
+	"shoal/internal/text/author"
+	"shoal/internal/text/plain"
 	"shoal/manager"
 	"shoal/manager/authz"
 	"shoal/raftstore/state"

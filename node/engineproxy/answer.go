@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"strings"
 
-	"shoal/internal/httperr"
+	"shoal/internal/net/httperr"
 )
 
 // capture takes an answer in, for one that is made of others.

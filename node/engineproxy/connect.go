@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
+	"shoal/internal/net/httperr"
 )
 
 // connectContainer puts a container that is there onto a network.

@@ -15,8 +15,9 @@ import (
 	"github.com/docker/docker/api/types/network"
 
 	"shoal/api"
+	"shoal/core/apiversion"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
+	"shoal/internal/net/httperr"
 	managerapi "shoal/manager/api"
 	"shoal/raftstore/state"
 )
@@ -189,7 +190,7 @@ func (v networkView) createContainer(w http.ResponseWriter, r *http.Request) err
 		return nil
 	}
 	query.Set("name", name)
-	if body, err = spec.encode(places, managerapi.Version(r)); err != nil {
+	if body, err = spec.encode(places, apiversion.Version(r)); err != nil {
 		v.leave(r.Context(), places...)
 		return err
 	}

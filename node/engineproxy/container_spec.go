@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 
 	"shoal/internal/apierr"
-	"shoal/internal/nameserver"
+	"shoal/internal/docker/nameserver"
 	workernetwork "shoal/worker/network"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/docker/docker/api/types/filters"
 
-	"shoal/internal/wire"
-	"shoal/manager/relay"
+	"shoal/internal/net/wire"
+	"shoal/manager/remote/relay"
 	workernet "shoal/worker/network"
 )
 

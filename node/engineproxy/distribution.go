@@ -11,10 +11,10 @@ import (
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/registry"
 
-	"shoal/internal/enginerr"
-	"shoal/internal/httperr"
-	"shoal/internal/noderpc"
-	"shoal/internal/pin"
+	"shoal/core/noderpc"
+	"shoal/internal/docker/enginerr"
+	"shoal/internal/docker/pin"
+	"shoal/internal/net/httperr"
 )
 
 // InspectDistribution serves the lookup with which clients pin a service's image

@@ -8,7 +8,7 @@ import (
 
 	"github.com/docker/docker/api/types/image"
 
-	"shoal/internal/wire"
+	"shoal/internal/net/wire"
 )
 
 func TestLocalImagesAreNotPinnedToDockerHub(t *testing.T) {

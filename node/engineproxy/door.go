@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/manager/relay"
+	"shoal/manager/remote/relay"
 )
 
 // Door returns the handler for relayed requests. owns selects the containers that they may reach.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 func TestDialInside(t *testing.T) {

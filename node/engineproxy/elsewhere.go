@@ -9,12 +9,12 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/internal/httperr"
 	"shoal/internal/id"
-	"shoal/internal/plain"
+	"shoal/internal/net/httperr"
+	"shoal/internal/text/plain"
 	"shoal/manager"
-	"shoal/manager/query"
-	"shoal/manager/relay"
+	"shoal/manager/plan/query"
+	"shoal/manager/remote/relay"
 )
 
 // Elsewhere answers a call that is about a container of another node, or one of

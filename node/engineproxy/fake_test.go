@@ -11,8 +11,8 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
 
-	"shoal/internal/httperr"
-	"shoal/internal/wire"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/wire"
 )
 
 // fakeNetworks is as much of an engine as networks need.

@@ -15,9 +15,9 @@ import (
 	"github.com/docker/docker/api/types/network"
 
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
-	"shoal/internal/wire"
-	"shoal/manager/query"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/wire"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 

@@ -22,7 +22,7 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
+	"shoal/internal/net/httperr"
 	"shoal/manager"
 	managerapi "shoal/manager/api"
 	"shoal/raftstore/state"

@@ -17,8 +17,8 @@ import (
 
 	"github.com/docker/docker/api/types/registry"
 
-	"shoal/internal/httperr"
-	"shoal/manager/relay"
+	"shoal/internal/net/httperr"
+	"shoal/manager/remote/relay"
 )
 
 // Proxy passes calls that are not about the cluster to the local Docker

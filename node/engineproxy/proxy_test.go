@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/wire"
+	"shoal/internal/net/wire"
 )
 
 // proxyFor returns a proxy whose engine is the handler.

@@ -13,7 +13,7 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
+	"shoal/internal/net/httperr"
 	"shoal/manager"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/docker/docker/api/types"
 
 	"shoal/api"
-	"shoal/internal/httperr"
-	"shoal/internal/wire"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/wire"
 )
 
 // SupportedVersions returns the API versions in which every route works: those that

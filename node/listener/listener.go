@@ -12,17 +12,17 @@ import (
 	"sync"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/internal/backoff"
 	"shoal/internal/limit"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 )
 
 // What is spoken on the cluster's one port, by ALPN name.
 const (
 	ProtocolRaft    = "shoal-raft/1"      // managers among themselves
 	ProtocolSession = assignment.Protocol // workers
-	ProtocolRPC     = "h2"                // renewal, calls to the leader, sessions of older workers
+	ProtocolRPC     = "h2"                // renewal, calls to the leader
 	ProtocolJoin    = pki.JoinProtocol    // nodes without a certificate
 	ProtocolHTTP    = "http/1.1"          // the Docker API over TCP; also without ALPN
 )

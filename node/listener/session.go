@@ -11,29 +11,32 @@ import (
 	"strings"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // partingTime is how long a worker that is refused may take to read why.
 const partingTime = time.Second
 
-// ServeSessions serves the sessions of workers that have a connection each, without
-// HTTP on it. To h each one is the request that it would be over HTTP/2.
+// ServeSessions calls ServeSession for each connection of a worker.
 func ServeSessions(ctx context.Context, l net.Listener, h http.Handler) error {
 	return Serve(ctx, l, h, func(s *http.Server) {
 		s.TLSNextProto = map[string]func(*http.Server, *tls.Conn, http.Handler){
-			ProtocolSession: func(_ *http.Server, conn *tls.Conn, h http.Handler) { serveSession(ctx, conn, h) },
+			ProtocolSession: func(_ *http.Server, conn *tls.Conn, h http.Handler) { ServeSession(ctx, conn, h) },
 		}
 	})
 }
 
-func serveSession(ctx context.Context, conn *tls.Conn, h http.Handler) {
+// ServeSession presents a connection without HTTP to h as one request, whose bodies are the lines of the session.
+// The caller closes it.
+func ServeSession(ctx context.Context, conn net.Conn, h http.Handler) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	shown := conn.ConnectionState()
 	r := &http.Request{
 		Method: http.MethodPost, URL: &url.URL{Path: assignment.Path}, ProtoMajor: 2, Header: http.Header{},
-		Body: conn, TLS: &shown, RemoteAddr: conn.RemoteAddr().String(),
+		Body: conn, RemoteAddr: conn.RemoteAddr().String(),
+	}
+	if encrypted, ok := conn.(*tls.Conn); ok {
+		r.TLS = new(encrypted.ConnectionState())
 	}
 	w := &sessionWriter{Conn: conn, header: http.Header{}}
 	h.ServeHTTP(w, r.WithContext(ctx))
@@ -47,7 +50,7 @@ func serveSession(ctx context.Context, conn *tls.Conn, h http.Handler) {
 // sessionWriter has a handler write its lines to a connection, and why it refuses to
 // as a line, too.
 type sessionWriter struct {
-	*tls.Conn
+	net.Conn
 	header  http.Header
 	status  int
 	refused bool

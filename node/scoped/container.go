@@ -16,10 +16,10 @@ import (
 	"shoal/api/route"
 	"shoal/internal/apierr"
 	"shoal/internal/limit"
-	"shoal/internal/wire"
-	"shoal/manager/query"
-	"shoal/manager/rbac"
-	"shoal/manager/relay"
+	"shoal/internal/net/wire"
+	"shoal/manager/plan/query"
+	"shoal/manager/plan/rbac"
+	"shoal/manager/remote/relay"
 	"shoal/node/engineproxy"
 )
 

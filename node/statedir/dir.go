@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/internal/apierr"
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 )
 
 // Dir is the path of a state directory.

@@ -9,8 +9,8 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/apierr"
-	"shoal/internal/datakey"
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
+	"shoal/internal/net/pki"
 )
 
 // What is on a node's disk is sealed with its data key. The managers of a cluster
@@ -20,7 +20,7 @@ import (
 const (
 	// lockHeader begins a data key that is sealed.
 	lockHeader = "shoal-lock/1\n"
-	// keyHeader begins one that is not, since 2026-12-23; before, nothing did.
+	// keyHeader begins one that is not.
 	keyHeader = "shoal-key/1\n"
 )
 
@@ -32,7 +32,7 @@ var (
 
 // MakeDataKey makes the key that seals what this node keeps on disk.
 func MakeDataKey(path string) ([]byte, error) {
-	key := datakey.New()
+	key := pki.NewDataKey()
 	return key, WriteDataKey(path, key, nil)
 }
 
@@ -41,7 +41,7 @@ func WriteDataKey(path string, key, unlockKey []byte) error {
 	if len(unlockKey) == 0 {
 		return durable.Keep(path, append([]byte(keyHeader), key...))
 	}
-	sealed, err := datakey.Encrypt(unlockKey, key, []byte(lockHeader))
+	sealed, err := pki.Encrypt(unlockKey, key, []byte(lockHeader))
 	if err != nil {
 		return err
 	}
@@ -59,18 +59,20 @@ func LoadDataKey(path string, unlockKey []byte) (key []byte, locked bool, err er
 	if err != nil {
 		return nil, false, err
 	}
-	data = bytes.TrimPrefix(data, []byte(keyHeader))
+	data, isPlain := bytes.CutPrefix(data, []byte(keyHeader))
 	sealed, locked := bytes.CutPrefix(data, []byte(lockHeader))
 	switch {
 	case locked && len(unlockKey) == 0:
 		return nil, true, ErrLocked
 	case locked:
-		if data, err = datakey.Decrypt(unlockKey, sealed, []byte(lockHeader)); err != nil {
+		if data, err = pki.Decrypt(unlockKey, sealed, []byte(lockHeader)); err != nil {
 			return nil, true, ErrWrongKey
 		}
+	case !isPlain:
+		return nil, false, fmt.Errorf("data key %s is damaged: it has %d bytes and no header; restore it from a backup, or run `shoal leave --force` here and join again", path, len(data))
 	}
-	if len(data) == 0 || len(data)%datakey.Size != 0 {
-		return nil, locked, fmt.Errorf("data key %s has %d bytes, expected %d", path, len(data), datakey.Size)
+	if len(data) == 0 || len(data)%pki.DataKeySize != 0 {
+		return nil, locked, fmt.Errorf("data key %s has %d bytes, expected %d", path, len(data), pki.DataKeySize)
 	}
 	return data, locked, nil
 }

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
-	"shoal/internal/datakey"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 )
 
 func TestDataKeyIsOpenedByItsUnlockKeyOnly(t *testing.T) {
@@ -17,7 +17,7 @@ func TestDataKeyIsOpenedByItsUnlockKeyOnly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, second := datakey.New(), datakey.New()
+	first, second := pki.NewDataKey(), pki.NewDataKey()
 	for _, unlockKey := range [][]byte{nil, first, second, nil} {
 		if err := WriteDataKey(path, key, unlockKey); err != nil {
 			t.Fatal(err)
@@ -29,7 +29,7 @@ func TestDataKeyIsOpenedByItsUnlockKeyOnly(t *testing.T) {
 		if unlockKey == nil {
 			continue
 		}
-		if got, _, err := LoadDataKey(path, datakey.New()); got != nil || !errors.Is(err, ErrWrongKey) {
+		if got, _, err := LoadDataKey(path, pki.NewDataKey()); got != nil || !errors.Is(err, ErrWrongKey) {
 			t.Errorf("with a wrong key: %x, err %v", got, err)
 		}
 		if got, _, err := LoadDataKey(path, nil); got != nil || !errors.Is(err, ErrLocked) {
@@ -42,7 +42,7 @@ func TestDataKeyIsOpenedByItsUnlockKeyOnly(t *testing.T) {
 }
 
 func TestUnlockKeyText(t *testing.T) {
-	key := datakey.New()
+	key := pki.NewDataKey()
 	text := pki.UnlockKeyText(key)
 	if got, err := pki.ParseUnlockKey(" " + text + "\n"); !bytes.Equal(got, key) || err != nil {
 		t.Errorf("%s: %x, err %v", text, got, err)
@@ -54,28 +54,12 @@ func TestUnlockKeyText(t *testing.T) {
 	}
 }
 
-// A data key from before its file had a version is read, and has one when it is next
-// written.
-func TestADataKeyWithoutAVersionIsRead(t *testing.T) {
+func TestADataKeyWithoutAHeaderIsRefused(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "data.key")
-	for _, size := range []int{datakey.Size, 2 * datakey.Size} {
-		key := bytes.Repeat([]byte{7}, size)
-		if err := os.WriteFile(path, key, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		for range 2 {
-			if got, locked, err := LoadDataKey(path, nil); err != nil || locked || !bytes.Equal(got, key) {
-				t.Errorf("read %d bytes, want %d, err %v", len(got), size, err)
-			}
-			if err := WriteDataKey(path, key, nil); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if data, err := os.ReadFile(path); err != nil || !bytes.HasPrefix(data, []byte(keyHeader)) {
-			t.Errorf("written without its version, err %v", err)
-		}
-		if err := os.Remove(path + ".copy"); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.WriteFile(path, pki.NewDataKey(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := LoadDataKey(path, nil); err == nil || !strings.Contains(err.Error(), "no header") {
+		t.Errorf("got %v, want an error about the header", err)
 	}
 }

@@ -9,9 +9,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/internal/datakey"
-	"shoal/internal/durable"
-	"shoal/internal/pki"
+	"shoal/internal/host/durable"
+	"shoal/internal/net/pki"
 	"shoal/raftstore/state"
 )
 
@@ -27,7 +26,7 @@ type Record struct {
 	Listen    string        `json:"listen"`    // host:port
 	Advertise string        `json:"advertise"` // host:port
 	Asked     *Asked        `json:"asked,omitempty"`
-	DataPath  DataPath      `json:"dataPath,omitzero"` // only in clusters of feature level 2
+	DataPath  DataPath      `json:"dataPath,omitzero"`
 	Managers  []pki.Manager `json:"managers"`
 	HasLog    bool          `json:"hasLog,omitempty"` // this manager's Raft log holds what it has voted for
 	// Flags are the daemon's address flags at its last start. One that changes replaces its counterpart in Asked.
@@ -55,6 +54,8 @@ type Record struct {
 	// LevelVersion a version of shoal that reads it.
 	Level        int    `json:"level,omitempty"`
 	LevelVersion string `json:"levelVersion,omitempty"`
+	// PeerLevel is a feature level that no running peer was below when this node checked them.
+	PeerLevel int `json:"peerLevel,omitempty"`
 }
 
 // Asked are the addresses that the request to init or join gave; "": none, so
@@ -105,7 +106,7 @@ func (r *Record) SealGossipKeys(key []byte, keys [][]byte) error {
 	if err != nil {
 		return err
 	}
-	sealed, err := datakey.Encrypt(key, plain, []byte(r.ClusterID))
+	sealed, err := pki.Encrypt(key, plain, []byte(r.ClusterID))
 	if err != nil {
 		return err
 	}
@@ -115,7 +116,7 @@ func (r *Record) SealGossipKeys(key []byte, keys [][]byte) error {
 
 // OpenGossipKeys decrypts the gossip keys.
 func (r *Record) OpenGossipKeys(key []byte) (keys [][]byte, err error) {
-	plain, err := datakey.Decrypt(key, r.GossipKeys, []byte(r.ClusterID))
+	plain, err := pki.Decrypt(key, r.GossipKeys, []byte(r.ClusterID))
 	if err != nil {
 		return nil, fmt.Errorf("gossip keys: cannot be decrypted with this data key: %w", err)
 	}
@@ -127,11 +128,11 @@ func (r *Record) MakeTunnelKey(key []byte) error {
 	if len(r.TunnelKey) > 0 {
 		return nil
 	}
-	return r.sealTunnelKey(key, datakey.New())
+	return r.sealTunnelKey(key, pki.NewDataKey())
 }
 
 func (r *Record) sealTunnelKey(key, private []byte) error {
-	sealed, err := datakey.Encrypt(key, private, r.tunnelKeyOwner())
+	sealed, err := pki.Encrypt(key, private, r.tunnelKeyOwner())
 	if err != nil {
 		return err
 	}
@@ -141,7 +142,7 @@ func (r *Record) sealTunnelKey(key, private []byte) error {
 
 // OpenTunnelKey decrypts the private tunnel key.
 func (r *Record) OpenTunnelKey(key []byte) ([]byte, error) {
-	private, err := datakey.Decrypt(key, r.TunnelKey, r.tunnelKeyOwner())
+	private, err := pki.Decrypt(key, r.TunnelKey, r.tunnelKeyOwner())
 	if err != nil {
 		return nil, fmt.Errorf("tunnel key: cannot be decrypted with this data key: %w", err)
 	}

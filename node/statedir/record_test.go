@@ -8,8 +8,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/internal/datakey"
-	"shoal/internal/pki"
+	"shoal/internal/net/pki"
 )
 
 func TestRecordReadsBackAndHidesItsKeys(t *testing.T) {
@@ -95,7 +94,7 @@ func TestLoadRecordRefuses(t *testing.T) {
 }
 
 func TestTheRecordIsSealedWithAnotherDataKey(t *testing.T) {
-	old, next := datakey.New(), datakey.New()
+	old, next := pki.NewDataKey(), pki.NewDataKey()
 	r := &Record{NodeID: "n1", ClusterID: "c1"}
 	if err := r.SealGossipKeys(old, [][]byte{[]byte("gossip")}); err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"shoal/internal/helperproc"
+	"shoal/internal/host/helperproc"
 	"shoal/node/listener"
 )
 

@@ -3,11 +3,12 @@ package tasksocket
 import (
 	"context"
 	"net/http"
+	"slices"
 
-	"shoal/api/assignment"
 	"shoal/api/route"
+	"shoal/core/assignment"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
+	"shoal/internal/net/httperr"
 	managerapi "shoal/manager/api"
 )
 
@@ -44,7 +45,7 @@ func readOnly(next http.Handler) http.Handler {
 func withoutSecrets(next http.Handler) http.Handler {
 	patterns := []string{"GET /shoal/v1/backup/key"}
 	for _, rt := range route.For(route.API) {
-		if rt.Resource == route.Backups || rt.Resource == route.ReleaseValues || rt.Resource == route.Profiles {
+		if slices.Contains([]route.Resource{route.Backups, route.ReleaseValues, route.StackInputs, route.Profiles}, rt.Resource) {
 			patterns = append(patterns, rt.Pattern)
 		}
 	}

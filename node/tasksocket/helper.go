@@ -13,8 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/internal/backoff"
-	"shoal/internal/helperproc"
-	"shoal/internal/removal"
+	"shoal/internal/host/helperproc"
 )
 
 // The helper process keeps the listening sockets open, so that the kernel queues
@@ -39,7 +38,7 @@ func RunHelper(args []string) (isHelper bool, err error) {
 	if !ok {
 		return true, errors.Join(errors.New("only the daemon can start the socket helper"), err)
 	}
-	files, err := removal.New(filepath.Join(dir, helperSocket), helperDir)
+	files, err := helperproc.NewRemovalWatch(filepath.Join(dir, helperSocket), helperDir)
 	if err != nil {
 		return true, err
 	}

@@ -41,8 +41,8 @@ func apply(c *volumespec.Claim, spec *volume.ClusterVolumeSpec) error {
 func present(c volumespec.ClaimStatus) *volume.Volume {
 	scope, sharing := c.Access.Docker()
 	cluster := &volume.ClusterVolume{
-		ID:   c.ID,
-		Meta: swarm.Meta{Version: swarm.Version{Index: c.Version}, CreatedAt: c.CreatedAt, UpdatedAt: c.UpdatedAt},
+		ID:      c.ID,
+		Version: swarm.Version{Index: c.Version}, CreatedAt: c.CreatedAt, UpdatedAt: c.UpdatedAt,
 		Spec: volume.ClusterVolumeSpec{
 			Group: c.Group, Availability: volume.Availability(cmp.Or(c.Availability, volumespec.Active)),
 			AccessMode:    &volume.AccessMode{Scope: volume.Scope(scope), Sharing: volume.SharingMode(sharing), MountVolume: &volume.TypeMount{}},

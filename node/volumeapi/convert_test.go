@@ -21,7 +21,7 @@ func TestDiskAsClusterVolume(t *testing.T) {
 		t.Errorf("a disk that does not exist yet has %+v", info)
 	}
 	c.Volumes[0].Disk = &volumespec.DiskStatus{
-		Disk:        volumespec.Disk{Handle: "42", Capacity: 10, Topology: c.Topology.Requisite},
+		Handle: "42", Capacity: 10, Topology: c.Topology.Requisite,
 		Attachments: []volumespec.AttachmentStatus{{NodeID: "n1", State: volumespec.Attaching}},
 	}
 	got := present(c).ClusterVolume

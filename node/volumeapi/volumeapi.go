@@ -19,9 +19,9 @@ import (
 
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
-	"shoal/internal/wire"
-	"shoal/manager/query"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/wire"
+	"shoal/manager/plan/query"
 	"shoal/node/engineproxy"
 )
 
@@ -65,8 +65,7 @@ func Handlers(engine Engine, membership func() *engineproxy.Membership) map[stri
 	}
 }
 
-// read asks the leader, and reports whether it responded in time. An older leader
-// responds that it has no such route.
+// read asks the leader, and reports whether it responded in time.
 func (s server) read(r *http.Request, path string, out any) bool {
 	ctx, cancel := context.WithTimeout(r.Context(), leaderWait)
 	defer cancel()
@@ -167,7 +166,7 @@ func (s server) create(w http.ResponseWriter, r *http.Request) error {
 	case len(options.DriverOpts) > 0:
 		return apierr.Invalid(`DriverOpts are not supported for cluster volumes; put them in a class with "shoal volume class create", and pass its name as the driver`)
 	}
-	created := volumespec.ClaimStatus{Claim: volumespec.Claim{Name: options.Name, Labels: options.Labels, Class: options.Driver}}
+	created := volumespec.ClaimStatus{Name: options.Name, Labels: options.Labels, Class: options.Driver}
 	if err := apply(&created.Claim, options.ClusterVolumeSpec); err != nil {
 		return err
 	}

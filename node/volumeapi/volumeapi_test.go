@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"shoal/api/volumespec"
-	"shoal/internal/wire"
+	"shoal/internal/net/wire"
 	"shoal/node/engineproxy"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"

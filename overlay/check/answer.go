@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"shoal/api"
 )
 
 // atOnce is how many peers are probed at a time.
@@ -21,7 +23,7 @@ type Local struct {
 	// Paths connects from the probe container to those of targets; optional.
 	Paths func(ctx context.Context, targets []Peer) (Paths, error)
 	// Findings returns further problems of the node; optional.
-	Findings func(ctx context.Context) []Finding
+	Findings func(ctx context.Context) []api.Finding
 }
 
 // Answer does what the leader asks: it looks at this host, has the data plane
@@ -58,7 +60,7 @@ func Answer(ctx context.Context, r Request, l Local) Report {
 	}
 	_ = probes.Wait() // never fails
 	if err := g.Wait(); err != nil && !errors.Is(err, window.Err()) {
-		report.Findings = append(report.Findings, Finding{Check: "mesh", Level: Warn, Detail: err.Error(), Remedy: "check the interface: ip address show shoal0"})
+		report.Findings = append(report.Findings, api.Finding{Check: "mesh", Level: api.Warn, Detail: err.Error(), Remedy: "check the interface: ip address show shoal0"})
 	}
 	if l.Findings != nil {
 		report.Findings = append(report.Findings, l.Findings(ctx)...)

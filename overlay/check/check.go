@@ -12,6 +12,8 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+
+	"shoal/api"
 )
 
 // Engine answers for the Docker Engine of the host.
@@ -38,34 +40,34 @@ func DefaultSubnets() []netip.Prefix {
 func DefaultPools() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} }
 
 // Host looks at this host. Every check gives at least one finding.
-func Host(ctx context.Context, o Options) []Finding {
+func Host(ctx context.Context, o Options) []api.Finding {
 	// The checks that need ctx run first and together, so that a slow one cannot fail another.
-	var docker []Finding
+	var docker []api.Finding
 	var query sync.WaitGroup
 	if o.Engine != nil {
-		query.Go(func() { docker = append([]Finding{engine(ctx, o.Engine)}, limits(ctx, o.Engine)...) })
+		query.Go(func() { docker = append([]api.Finding{engine(ctx, o.Engine)}, limits(ctx, o.Engine)...) })
 	}
 	settings := sysctls(afterLoading(ctx, procValue))
 	query.Wait()
 	return slices.Concat(features(), settings, forwarding(ctx), ports(o.Ports), addresses(o), clock(), docker)
 }
 
-func ok(check, format string, args ...any) Finding {
-	return Finding{Check: check, Level: OK, Detail: fmt.Sprintf(format, args...)}
+func ok(check, format string, args ...any) api.Finding {
+	return api.Finding{Check: check, Level: api.OK, Detail: fmt.Sprintf(format, args...)}
 }
 
-func engine(ctx context.Context, e Engine) Finding {
+func engine(ctx context.Context, e Engine) api.Finding {
 	const check = "engine"
 	version, err := e.Version(ctx)
 	if err != nil {
-		return Finding{Check: check, Level: Bad, Detail: err.Error(), Remedy: "start the Docker Engine, or set its socket with 'shoal daemon --engine'"}
+		return api.Finding{Check: check, Level: api.Bad, Detail: err.Error(), Remedy: "start the Docker Engine, or set its socket with 'shoal daemon --engine'"}
 	}
 	var major, minor int
 	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
-		return Finding{Check: check, Level: Warn, Detail: fmt.Sprintf("Docker Engine %s: cannot parse the version", version), Remedy: "check that it is 20.10 or later"}
+		return api.Finding{Check: check, Level: api.Warn, Detail: fmt.Sprintf("Docker Engine %s: cannot parse the version", version), Remedy: "check that it is 20.10 or later"}
 	}
 	if major < 20 || major == 20 && minor < 10 {
-		return Finding{Check: check, Level: Bad, Detail: "Docker Engine " + version, Remedy: "install 20.10 or later"}
+		return api.Finding{Check: check, Level: api.Bad, Detail: "Docker Engine " + version, Remedy: "install 20.10 or later"}
 	}
 	return ok(check, "Docker Engine %s", version)
 }

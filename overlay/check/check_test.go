@@ -15,12 +15,14 @@ import (
 	"github.com/google/nftables"
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
+
+	"shoal/api"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // levels are the checks with their levels, in order.
-func levels(found []Finding) (out []string) {
+func levels(found []api.Finding) (out []string) {
 	for _, f := range found {
 		out = append(out, f.Check+" "+string(f.Level))
 	}
@@ -28,13 +30,13 @@ func levels(found []Finding) (out []string) {
 }
 
 // expect also sees to it that whatever is not well says what to do.
-func expect(t *testing.T, what string, found []Finding, want ...string) {
+func expect(t *testing.T, what string, found []api.Finding, want ...string) {
 	t.Helper()
 	if diff := cmp.Diff(want, levels(found)); diff != "" {
 		t.Errorf("%s (-want +got):\n%s", what, diff)
 	}
 	for _, f := range found {
-		if f.Detail == "" || (f.Remedy == "") != (f.Level == OK) {
+		if f.Detail == "" || (f.Remedy == "") != (f.Level == api.OK) {
 			t.Errorf("%s: %+v", what, f)
 		}
 	}
@@ -50,10 +52,10 @@ func TestSysctls(t *testing.T) {
 }
 
 func TestClock(t *testing.T) {
-	expect(t, "kept", []Finding{clockFinding(unix.TIME_OK, 0, nil)}, "clock ok")
-	expect(t, "not kept", []Finding{clockFinding(unix.TIME_ERROR, 0, nil)}, "clock warn")
-	expect(t, "not in step", []Finding{clockFinding(unix.TIME_OK, unix.STA_UNSYNC, nil)}, "clock warn")
-	expect(t, "not told", []Finding{clockFinding(0, 0, unix.EPERM)}, "clock warn")
+	expect(t, "kept", []api.Finding{clockFinding(unix.TIME_OK, 0, nil)}, "clock ok")
+	expect(t, "not kept", []api.Finding{clockFinding(unix.TIME_ERROR, 0, nil)}, "clock warn")
+	expect(t, "not in step", []api.Finding{clockFinding(unix.TIME_OK, unix.STA_UNSYNC, nil)}, "clock warn")
+	expect(t, "not told", []api.Finding{clockFinding(0, 0, unix.EPERM)}, "clock warn")
 }
 
 type fakeEngine struct {
@@ -65,9 +67,9 @@ func (f fakeEngine) Version(context.Context) (string, error) { return f.version,
 
 func TestEngine(t *testing.T) {
 	for version, want := range map[string]string{"28.5.2": "engine ok", "20.10.24+dfsg1": "engine ok", "19.03.8": "engine bad", "dev": "engine warn"} {
-		expect(t, version, []Finding{engine(t.Context(), fakeEngine{version: version})}, want)
+		expect(t, version, []api.Finding{engine(t.Context(), fakeEngine{version: version})}, want)
 	}
-	expect(t, "away", []Finding{engine(t.Context(), fakeEngine{err: errors.New("refused")})}, "engine bad")
+	expect(t, "away", []api.Finding{engine(t.Context(), fakeEngine{err: errors.New("refused")})}, "engine bad")
 }
 
 const udpTable = `   sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode ref pointer drops
@@ -103,16 +105,16 @@ func TestWhoHoldsAPort(t *testing.T) {
 		err   error
 		by    process
 		links []string
-		want  Level
+		want  api.Level
 		says  string
 	}{
-		"a stranger":            {unix.EADDRINUSE, process{12, "flanneld"}, nil, Bad, "held by flanneld (pid 12)"},
-		"shoal":                 {unix.EADDRINUSE, process{12, "shoal"}, nil, OK, "held by shoal"},
-		"this process":          {unix.EADDRINUSE, process{os.Getpid(), "check.test"}, nil, OK, "held by shoal"},
-		"shoal's VXLAN":         {unix.EADDRINUSE, process{}, []string{"shoal0", "shoalx1000"}, OK, "shoal's"},
-		"a stranger's VXLAN":    {unix.EADDRINUSE, process{}, []string{"shoal0", "flannel.1"}, Warn, "flannel.1"},
-		"nobody that one sees":  {unix.EADDRINUSE, process{}, nil, Bad, "by the kernel"},
-		"a port for root alone": {unix.EACCES, process{}, nil, Bad, "permission denied"},
+		"a stranger":            {unix.EADDRINUSE, process{12, "flanneld"}, nil, api.Bad, "held by flanneld (pid 12)"},
+		"shoal":                 {unix.EADDRINUSE, process{12, "shoal"}, nil, api.OK, "held by shoal"},
+		"this process":          {unix.EADDRINUSE, process{os.Getpid(), "check.test"}, nil, api.OK, "held by shoal"},
+		"shoal's VXLAN":         {unix.EADDRINUSE, process{}, []string{"shoal0", "shoalx1000"}, api.OK, "shoal's"},
+		"a stranger's VXLAN":    {unix.EADDRINUSE, process{}, []string{"shoal0", "flannel.1"}, api.Warn, "flannel.1"},
+		"nobody that one sees":  {unix.EADDRINUSE, process{}, nil, api.Bad, "by the kernel"},
+		"a port for root alone": {unix.EACCES, process{}, nil, api.Bad, "permission denied"},
 	} {
 		f := held(p, c.err, c.by, c.links)
 		if f.Level != c.want || !strings.Contains(f.Detail, c.says) {
@@ -172,9 +174,9 @@ func TestUnderlayIsTheLinkWithTheAddress(t *testing.T) {
 }
 
 func TestMTU(t *testing.T) {
-	expect(t, "1500", []Finding{mtu("eth0", 1500)}, "mtu ok")
-	expect(t, "1400", []Finding{mtu("eth0", 1400)}, "mtu ok")
-	expect(t, "1300", []Finding{mtu("eth0", 1300)}, "mtu warn")
+	expect(t, "1500", []api.Finding{mtu("eth0", 1500)}, "mtu ok")
+	expect(t, "1400", []api.Finding{mtu("eth0", 1400)}, "mtu ok")
+	expect(t, "1300", []api.Finding{mtu("eth0", 1300)}, "mtu warn")
 }
 
 func TestForwardPolicy(t *testing.T) {
@@ -183,13 +185,13 @@ func TestForwardPolicy(t *testing.T) {
 		return &nftables.Chain{Name: "FORWARD", Table: filter, Policy: policy, Hooknum: nftables.ChainHookForward}
 	}
 	user := &nftables.Chain{Name: "DOCKER-USER", Table: filter}
-	expect(t, "no rules", []Finding{forwardPolicy(nil, true)}, "forwarding ok")
-	expect(t, "accepted", []Finding{forwardPolicy([]*nftables.Chain{forward(accept)}, false)}, "forwarding ok")
-	expect(t, "dropped", []Finding{forwardPolicy([]*nftables.Chain{forward(drop)}, false)}, "forwarding bad")
-	expect(t, "dropped with Docker", []Finding{forwardPolicy([]*nftables.Chain{forward(drop), user}, true)}, "forwarding ok")
+	expect(t, "no rules", []api.Finding{forwardPolicy(nil, true)}, "forwarding ok")
+	expect(t, "accepted", []api.Finding{forwardPolicy([]*nftables.Chain{forward(accept)}, false)}, "forwarding ok")
+	expect(t, "dropped", []api.Finding{forwardPolicy([]*nftables.Chain{forward(drop)}, false)}, "forwarding bad")
+	expect(t, "dropped with Docker", []api.Finding{forwardPolicy([]*nftables.Chain{forward(drop), user}, true)}, "forwarding ok")
 	other := forward(drop)
 	other.Table = &nftables.Table{Name: "mine"}
-	expect(t, "another table's", []Finding{forwardPolicy([]*nftables.Chain{other}, true)}, "forwarding warn")
+	expect(t, "another table's", []api.Finding{forwardPolicy([]*nftables.Chain{other}, true)}, "forwarding warn")
 }
 
 func TestFeaturesThatAreMissing(t *testing.T) {

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/nodeport"
+	"shoal/api"
+	"shoal/internal/net/nodeaddr"
 )
 
 // Asked is a node with its answer.
@@ -29,8 +30,8 @@ const (
 )
 
 // Merge puts all answers together. It is pure.
-func Merge(asked []Asked) Diagnosis {
-	d := Diagnosis{Findings: severalHolders(asked)}
+func Merge(asked []Asked) api.Diagnosis {
+	d := api.Diagnosis{Findings: severalHolders(asked)}
 	names := map[string]string{}
 	viaTunnel := map[string]bool{}
 	for _, a := range asked {
@@ -38,14 +39,14 @@ func Merge(asked []Asked) Diagnosis {
 		viaTunnel[a.NodeID] = a.ViaTunnel
 	}
 	for _, a := range asked {
-		add := func(f Finding) {
-			if f.Level != OK {
-				d.Findings = append(d.Findings, NodeFinding{Node: a.Name, Finding: f})
+		add := func(f api.Finding) {
+			if f.Level != api.OK {
+				d.Findings = append(d.Findings, api.NodeFinding{Node: a.Name, Finding: f})
 			}
 		}
 		if a.Err != nil {
 			add(a.unreachable(asked))
-			d.Nodes = append(d.Nodes, NodeHealth{NodeID: a.NodeID, Name: a.Name})
+			d.Nodes = append(d.Nodes, api.NodeHealth{NodeID: a.NodeID, Name: a.Name})
 			continue
 		}
 		d.Nodes = append(d.Nodes, a.health())
@@ -56,17 +57,17 @@ func Merge(asked []Asked) Diagnosis {
 			add(f)
 		}
 		for _, l := range a.Report.Links {
-			d.Pairs = append(d.Pairs, Pair{
+			d.Pairs = append(d.Pairs, api.Pair{
 				From: a.Name, To: names[l.NodeID], RTT: l.RTT, MTU: l.MTU, MeshRTT: l.Mesh.RTT, MeshMTU: l.Mesh.MTU, HasMesh: l.HasMesh, Error: l.Error,
 			})
 			// VXLAN works if containers communicate, even if the host drops the echo.
 			l.HasMesh = l.HasMesh && (l.Mesh.RTT > 0 || !a.reachedContainer(l.NodeID))
 			if reached(asked, l.NodeID) { // else one finding says it for all
-				add(l.finding(names[l.NodeID], cmp.Or(a.DataPort, nodeport.VXLAN), viaTunnel[l.NodeID]))
+				add(l.finding(names[l.NodeID], cmp.Or(a.DataPort, nodeaddr.VXLAN), viaTunnel[l.NodeID]))
 			}
 		}
 	}
-	slices.SortStableFunc(d.Findings, func(a, b NodeFinding) int {
+	slices.SortStableFunc(d.Findings, func(a, b api.NodeFinding) int {
 		return cmp.Or(strings.Compare(string(a.Level), string(b.Level)), strings.Compare(a.Node, b.Node)) // bad before warn
 	})
 	return d
@@ -77,7 +78,7 @@ func reached(asked []Asked, nodeID string) bool {
 }
 
 // unreachable says who else reaches a node that the leader does not.
-func (a Asked) unreachable(asked []Asked) Finding {
+func (a Asked) unreachable(asked []Asked) api.Finding {
 	others, reach := 0, 0
 	for _, o := range asked {
 		for _, l := range o.Report.Links {
@@ -89,7 +90,7 @@ func (a Asked) unreachable(asked []Asked) Finding {
 			}
 		}
 	}
-	f := Finding{Check: "reachable", Level: Bad, Detail: fmt.Sprintf("the leader cannot reach %s: %v; %d of %d other nodes can", a.Addr, a.Err, reach, others), Remedy: "check that the host is up, that the shoal daemon is running, and that its firewall allows the cluster ports"}
+	f := api.Finding{Check: "reachable", Level: api.Bad, Detail: fmt.Sprintf("the leader cannot reach %s: %v; %d of %d other nodes can", a.Addr, a.Err, reach, others), Remedy: "check that the host is up, that the shoal daemon is running, and that its firewall allows the cluster ports"}
 	switch {
 	case a.ViaTunnel:
 		f.Remedy = "this node is reached through the tunnel: shoal problems says whether it is down, or its tunnel is blocked or drops large packets"
@@ -99,9 +100,9 @@ func (a Asked) unreachable(asked []Asked) Finding {
 	return f
 }
 
-func (a Asked) health() NodeHealth {
+func (a Asked) health() api.NodeHealth {
 	r := a.Report
-	return NodeHealth{
+	return api.NodeHealth{
 		NodeID: a.NodeID, Name: a.Name, Reached: true, Offset: a.offset(), Audited: r.Audited, Compared: r.Compared,
 		Differences: r.Differences, Checks: len(r.Findings),
 	}
@@ -113,24 +114,24 @@ func (a Asked) offset() time.Duration {
 	return (a.Report.Received.Sub(a.Began) + a.Report.Sent.Sub(a.Ended)) / 2
 }
 
-func (a Asked) clock() Finding {
-	off, level := a.offset(), OK
+func (a Asked) clock() api.Finding {
+	off, level := a.offset(), api.OK
 	switch {
 	case off.Abs() >= offsetBad:
-		level = Bad
+		level = api.Bad
 	case off.Abs() >= offsetWarn:
-		level = Warn
+		level = api.Warn
 	}
-	return Finding{Check: "clock", Level: level, Detail: fmt.Sprintf("differs from the leader's by %s", off.Round(time.Millisecond)), Remedy: "run chrony, ntpd or systemd-timesyncd on all nodes"}
+	return api.Finding{Check: "clock", Level: level, Detail: fmt.Sprintf("differs from the leader's by %s", off.Round(time.Millisecond)), Remedy: "run chrony, ntpd or systemd-timesyncd on all nodes"}
 }
 
-func (a Asked) audit() (found []Finding) {
+func (a Asked) audit() (found []api.Finding) {
 	r := a.Report
 	switch {
 	case !r.Audited:
-		found = append(found, Finding{Check: "data plane", Level: Warn, Detail: "this node cannot audit its network configuration", Remedy: "upgrade shoal on it"})
+		found = append(found, api.Finding{Check: "data plane", Level: api.Warn, Detail: "this node cannot audit its network configuration", Remedy: "check the daemon log on that node: journalctl -u shoal"})
 	case r.AuditError != "":
-		found = append(found, Finding{Check: "data plane", Level: Bad, Detail: r.AuditError, Remedy: "check the daemon log on that node: journalctl -u shoal"})
+		found = append(found, api.Finding{Check: "data plane", Level: api.Bad, Detail: r.AuditError, Remedy: "check the daemon log on that node: journalctl -u shoal"})
 	}
 	if n := len(r.Differences); n > 0 {
 		const shown = 3
@@ -138,8 +139,8 @@ func (a Asked) audit() (found []Finding) {
 		if n > shown {
 			text += fmt.Sprintf("; and %d more", n-shown)
 		}
-		found = append(found, Finding{
-			Check: "data plane", Level: Warn, Detail: fmt.Sprintf("%d of %d settings differed: %s", n, r.Compared, text),
+		found = append(found, api.Finding{
+			Check: "data plane", Level: api.Warn, Detail: fmt.Sprintf("%d of %d settings differed: %s", n, r.Compared, text),
 			Remedy: "shoal repairs these, except for a deleted bridge, which needs a restart of Docker; " +
 				"if this recurs, find the program that changes the node's network configuration",
 		})
@@ -148,24 +149,24 @@ func (a Asked) audit() (found []Finding) {
 }
 
 // NoReply is the finding for a peer that container traffic does not reach.
-func NoReply(peer string, dataPort int) Finding {
+func NoReply(peer string, dataPort int) api.Finding {
 	remedy := fmt.Sprintf("open port %d/udp, which carries container traffic, between the nodes, in firewalls and security groups", dataPort)
-	return Finding{Check: "to " + peer, Level: Bad, Detail: "no reply through the VXLAN tunnel", Remedy: remedy}
+	return api.Finding{Check: "to " + peer, Level: api.Bad, Detail: "no reply through the VXLAN tunnel", Remedy: remedy}
 }
 
 // finding says what is wrong with the way to a peer, the first thing that is.
-func (l Link) finding(peer string, dataPort int, viaTunnel bool) Finding {
+func (l Link) finding(peer string, dataPort int, viaTunnel bool) api.Finding {
 	check := "to " + peer
 	noReply := NoReply(peer, dataPort)
 	switch {
 	case l.Error != "" && viaTunnel:
-		return Finding{Check: check, Level: Bad, Detail: "no connection through the tunnel: " + l.Error, Remedy: noReply.Remedy}
+		return api.Finding{Check: check, Level: api.Bad, Detail: "no connection through the tunnel: " + l.Error, Remedy: noReply.Remedy}
 	case l.Error != "":
-		return Finding{Check: check, Level: Bad, Detail: "no connection: " + l.Error, Remedy: "open the cluster management port (2377/tcp) between the nodes"}
+		return api.Finding{Check: check, Level: api.Bad, Detail: "no connection: " + l.Error, Remedy: "open the cluster management port (2377/tcp) between the nodes"}
 	case l.HasMesh && l.Mesh.RTT == 0:
 		return noReply
 	case l.HasMesh && l.Mesh.MTU < l.LocalMTU:
-		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("packets of %d bytes pass through the VXLAN tunnel, but packets of %d bytes are dropped", l.Mesh.MTU, l.LocalMTU), Remedy: fmt.Sprintf("raise the MTU of the links between the nodes, or create networks with --opt com.docker.network.driver.mtu=%d", l.Mesh.MTU)}
+		return api.Finding{Check: check, Level: api.Bad, Detail: fmt.Sprintf("packets of %d bytes pass through the VXLAN tunnel, but packets of %d bytes are dropped", l.Mesh.MTU, l.LocalMTU), Remedy: fmt.Sprintf("raise the MTU of the links between the nodes, or create networks with --opt com.docker.network.driver.mtu=%d", l.Mesh.MTU)}
 	}
 	return ok(check, "%s", l.RTT)
 }

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"shoal/api"
 )
 
 func asked(id string, change func(*Report)) Asked {
 	began := time.Date(2026, 11, 1, 12, 0, 0, 0, time.UTC)
 	a := Asked{Peer: Peer{NodeID: id, Addr: "192.0.2.1:2377"}, Name: "host-" + id, Began: began, Ended: began.Add(2 * time.Second)}
-	a.Report = Report{NodeID: id, Received: began.Add(time.Millisecond), Sent: a.Ended.Add(-time.Millisecond), Audited: true, Compared: 10, Findings: []Finding{ok("kernel", "all")}}
+	a.Report = Report{NodeID: id, Received: began.Add(time.Millisecond), Sent: a.Ended.Add(-time.Millisecond), Audited: true, Compared: 10, Findings: []api.Finding{ok("kernel", "all")}}
 	if change != nil {
 		change(&a.Report)
 	}
@@ -22,7 +24,7 @@ func link(id string) Link {
 	return Link{NodeID: id, RTT: time.Millisecond, MTU: 1500, HasMesh: true, LocalMTU: 1450, Mesh: MeshLink{RTT: time.Millisecond, MTU: 1450}}
 }
 
-func findings(d Diagnosis) (out []string) {
+func findings(d api.Diagnosis) (out []string) {
 	for _, f := range d.Findings {
 		out = append(out, f.Node+" "+f.Check+" "+string(f.Level))
 	}
@@ -37,7 +39,7 @@ func TestMergeOfAGoodCluster(t *testing.T) {
 	if d.Bad() || len(d.Findings) != 0 || len(d.Pairs) != 2 || d.Pairs[0].From != "host-a" || d.Pairs[0].To != "host-b" {
 		t.Errorf("%+v", d)
 	}
-	want := NodeHealth{NodeID: "a", Name: "host-a", Reached: true, Audited: true, Compared: 10, Checks: 1}
+	want := api.NodeHealth{NodeID: "a", Name: "host-a", Reached: true, Audited: true, Compared: 10, Checks: 1}
 	if diff := cmp.Diff(want, d.Nodes[0]); diff != "" {
 		t.Error(diff)
 	}
@@ -59,7 +61,7 @@ func TestMergeTellsWhatIsWrong(t *testing.T) {
 		want   []string
 	}{
 		"a finding": {func(r *Report) {
-			r.Findings = []Finding{{Check: "mtu", Level: Warn, Detail: "d", Remedy: "r"}, {Check: "engine", Level: Bad, Detail: "d", Remedy: "r"}}
+			r.Findings = []api.Finding{{Check: "mtu", Level: api.Warn, Detail: "d", Remedy: "r"}, {Check: "engine", Level: api.Bad, Detail: "d", Remedy: "r"}}
 		}, []string{"host-a engine bad", "host-a mtu warn"}},
 		"no data plane":       {func(r *Report) { r.Audited = false }, []string{"host-a data plane warn"}},
 		"differences":         {func(r *Report) { r.Differences = []string{"1", "2", "3", "4"} }, []string{"host-a data plane warn"}},

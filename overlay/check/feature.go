@@ -12,6 +12,8 @@ import (
 	"github.com/google/nftables/expr"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"shoal/api"
 )
 
 // feature is something that the kernel must have.
@@ -49,8 +51,8 @@ func wantedFeatures() []feature {
 // features tries what the kernel can do, on a thread that goes into a network
 // namespace of its own for that, and comes back: the process's first thread cannot
 // end with a goroutine, and /proc/self shows what that one sees.
-func features() []Finding {
-	done := make(chan []Finding)
+func features() []api.Finding {
+	done := make(chan []api.Finding)
 	go func() {
 		runtime.LockOSThread()
 		own, err := os.Open("/proc/thread-self/ns/net")
@@ -67,9 +69,9 @@ func features() []Finding {
 	return <-done
 }
 
-func tryFeatures(entered error, wanted []feature) (found []Finding) {
+func tryFeatures(entered error, wanted []feature) (found []api.Finding) {
 	if entered != nil {
-		return []Finding{{Check: "kernel", Level: Warn, Detail: fmt.Sprintf("cannot test kernel features: %v", entered), Remedy: "run this as root"}}
+		return []api.Finding{{Check: "kernel", Level: api.Warn, Detail: fmt.Sprintf("cannot test kernel features: %v", entered), Remedy: "run this as root"}}
 	}
 	var have []string
 	for _, f := range wanted {
@@ -82,7 +84,7 @@ func tryFeatures(entered error, wanted []feature) (found []Finding) {
 		if f.module != "" {
 			remedy = fmt.Sprintf("run modprobe %s; if that fails, install the kernel modules package", f.module)
 		}
-		found = append(found, Finding{Check: "kernel: " + f.name, Level: Bad, Detail: err.Error(), Remedy: remedy})
+		found = append(found, api.Finding{Check: "kernel: " + f.name, Level: api.Bad, Detail: err.Error(), Remedy: remedy})
 	}
 	if len(have) > 0 {
 		found = append(found, ok("kernel", "%s", strings.Join(have, ", ")))

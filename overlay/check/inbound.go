@@ -5,18 +5,19 @@ import (
 	"os/exec"
 	"time"
 
-	"shoal/internal/hostfilter"
+	"shoal/api"
+	"shoal/internal/host/hostfilter"
 )
 
 // Inbound reports the TCP ports of a host process that the host's firewall blocks.
-func Inbound(ctx context.Context, check string, ports []uint16) (found []Finding) {
+func Inbound(ctx context.Context, check string, ports []uint16) (found []api.Finding) {
 	if len(ports) == 0 {
 		return nil
 	}
 	rules := readFirewall(ctx)
 	for _, port := range ports {
 		for _, cause := range rules.Causes(port) {
-			found = append(found, Finding{Check: check, Level: Warn, Detail: cause.Detail, Remedy: cause.Remedy, BlockedPort: port})
+			found = append(found, api.Finding{Check: check, Level: api.Warn, Detail: cause.Detail, Remedy: cause.Remedy, BlockedPort: port})
 		}
 	}
 	return found

@@ -5,7 +5,8 @@ import (
 
 	"github.com/docker/docker/api/types/system"
 
-	"shoal/internal/enginelimit"
+	"shoal/api"
+	"shoal/core/enginelimit"
 )
 
 // describedEngine is an Engine that also reports what its kernel supports.
@@ -13,7 +14,7 @@ type describedEngine interface {
 	Info(ctx context.Context) (system.Info, error)
 }
 
-func limits(ctx context.Context, e Engine) (found []Finding) {
+func limits(ctx context.Context, e Engine) (found []api.Finding) {
 	described, ok := e.(describedEngine)
 	if !ok {
 		return nil
@@ -21,7 +22,7 @@ func limits(ctx context.Context, e Engine) (found []Finding) {
 	info, _ := described.Info(ctx) // an unreachable engine is reported by its own check
 	for _, limit := range enginelimit.Unsupported(info) {
 		if limit != enginelimit.Swap { // many kernels lack it, and few services set it
-			found = append(found, Finding{Check: "limits", Level: Warn, Detail: "the engine cannot enforce " + limit + " limits", Remedy: enginelimit.Remedy(limit)})
+			found = append(found, api.Finding{Check: "limits", Level: api.Warn, Detail: "the engine cannot enforce " + limit + " limits", Remedy: enginelimit.Remedy(limit)})
 		}
 	}
 	return found

@@ -9,7 +9,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/internal/enginerr"
+	"shoal/api"
+	"shoal/internal/docker/enginerr"
 )
 
 // ProbePath is where a node answers a ProbeRequest, to managers only.
@@ -65,7 +66,7 @@ func (r *Report) checkPaths(ctx context.Context, request Request, l Local) {
 	r.Paths = &paths
 }
 
-func notProbed(err error) Finding {
+func notProbed(err error) api.Finding {
 	remedy := "check that the node runs a current, statically linked shoal and that its engine can start containers"
 	switch {
 	case enginerr.Firewall.Matches(err.Error()):
@@ -73,28 +74,28 @@ func notProbed(err error) Finding {
 	case errdefs.IsUnavailable(err), errdefs.IsDeadlineExceeded(err):
 		remedy = "the node or its engine is busy or starting: run shoal doctor again"
 	}
-	return Finding{Check: "containers", Level: Warn, Detail: "container networking was not tested: " + err.Error(), Remedy: remedy}
+	return api.Finding{Check: "containers", Level: api.Warn, Detail: "container networking was not tested: " + err.Error(), Remedy: remedy}
 }
 
 // findings returns those of the host and of its probe container. A working probe
 // disproves the suspicion that the firewall blocks forwarding.
-func (a Asked) findings(names map[string]string) []Finding {
+func (a Asked) findings(names map[string]string) []api.Finding {
 	paths := a.pathFindings(names)
-	return slices.DeleteFunc(slices.Concat(a.Report.Findings, paths), func(f Finding) bool {
+	return slices.DeleteFunc(slices.Concat(a.Report.Findings, paths), func(f api.Finding) bool {
 		return f.Check == "forwarding" && a.Report.Paths != nil && len(paths) == 0
 	})
 }
 
 // pathFindings explains what the probe container of a node could not do.
-func (a Asked) pathFindings(names map[string]string) (found []Finding) {
+func (a Asked) pathFindings(names map[string]string) (found []api.Finding) {
 	if a.ProbeErr != nil {
-		return []Finding{notProbed(a.ProbeErr)}
+		return []api.Finding{notProbed(a.ProbeErr)}
 	}
 	if a.Report.Paths == nil {
 		return nil
 	}
 	if !a.Report.Paths.DNS {
-		found = append(found, Finding{Check: "dns", Level: Bad, Detail: "containers cannot resolve service names: their queries do not reach the daemon", Remedy: "remove the firewall rule that drops input from interfaces named shoal*; see iptables -S INPUT and nft list ruleset"})
+		found = append(found, api.Finding{Check: "dns", Level: api.Bad, Detail: "containers cannot resolve service names: their queries do not reach the daemon", Remedy: "remove the firewall rule that drops input from interfaces named shoal*; see iptables -S INPUT and nft list ruleset"})
 	}
 	for _, p := range a.Report.Paths.To {
 		// A failed tunnel has its own finding.
@@ -110,11 +111,11 @@ func (a Asked) reachedContainer(nodeID string) bool {
 	return a.Report.Paths != nil && slices.ContainsFunc(a.Report.Paths.To, func(p ContainerPath) bool { return p.NodeID == nodeID && p.Overlay })
 }
 
-func (p ContainerPath) findings(peer string) (found []Finding) {
+func (p ContainerPath) findings(peer string) (found []api.Finding) {
 	const forwarding = "remove the firewall rule that drops forwarded traffic on interfaces named shoal*, on either node; see iptables -S DOCKER-USER and nft list ruleset"
 	add := func(failed bool, by, remedy string) {
 		if failed {
-			found = append(found, Finding{Check: "to " + peer, Level: Bad, Detail: fmt.Sprintf("containers on %s are unreachable through %s", peer, by), Remedy: remedy})
+			found = append(found, api.Finding{Check: "to " + peer, Level: api.Bad, Detail: fmt.Sprintf("containers on %s are unreachable through %s", peer, by), Remedy: remedy})
 		}
 	}
 	add(!p.Overlay, "overlay networks", forwarding)

@@ -12,8 +12,9 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/listeners"
-	"shoal/internal/nodeport"
+	"shoal/api"
+	"shoal/internal/host/hostinfo"
+	"shoal/internal/net/nodeaddr"
 	"shoal/overlay/tunnel"
 )
 
@@ -27,13 +28,13 @@ type Port struct {
 // Ports are all that a node listens on.
 func Ports(cluster, gossip, vxlan, tunnel int) []Port {
 	var all []Port
-	for _, p := range nodeport.Between(cluster, gossip, vxlan, tunnel) {
+	for _, p := range nodeaddr.Between(cluster, gossip, vxlan, tunnel) {
 		all = append(all, Port{p.Protocol, p.Number, p.Purpose})
 	}
 	return all
 }
 
-func ports(wanted []Port) (found []Finding) {
+func ports(wanted []Port) (found []api.Finding) {
 	if len(wanted) == 0 {
 		return nil
 	}
@@ -72,24 +73,24 @@ func tryPort(p Port) error {
 }
 
 // held says what it means that somebody has a port.
-func held(p Port, err error, by process, links []string) Finding {
+func held(p Port, err error, by process, links []string) api.Finding {
 	check := "port " + p.String()
 	const free = "stop the program that uses it, or move that program to another port"
 	switch {
 	case !errors.Is(err, unix.EADDRINUSE):
-		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("for %s: %v", p.For, err), Remedy: "run this as root"}
+		return api.Finding{Check: check, Level: api.Bad, Detail: fmt.Sprintf("for %s: %v", p.For, err), Remedy: "run this as root"}
 	case by.pid == os.Getpid() || by.name == "shoal":
 		return ok(check, "held by shoal, for %s", p.For)
 	case by.name == "dockerd":
-		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("for %s: held by dockerd (pid %d)", p.For, by.pid), Remedy: "if this host is in a Docker Swarm, give shoal other ports and run shoal migrate from-swarm, or run docker swarm leave"}
+		return api.Finding{Check: check, Level: api.Bad, Detail: fmt.Sprintf("for %s: held by dockerd (pid %d)", p.For, by.pid), Remedy: "if this host is in a Docker Swarm, give shoal other ports and run shoal migrate from-swarm, or run docker swarm leave"}
 	case by.pid != 0:
-		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("for %s: held by %s (pid %d)", p.For, by.name, by.pid), Remedy: free}
+		return api.Finding{Check: check, Level: api.Bad, Detail: fmt.Sprintf("for %s: held by %s (pid %d)", p.For, by.name, by.pid), Remedy: free}
 	case len(links) > 0 && allOurs(links):
 		return ok(check, "held by shoal's %s devices", p.For)
 	case len(links) > 0:
-		return Finding{Check: check, Level: Warn, Detail: fmt.Sprintf("for %s: VXLAN device %s uses it too, which works as long as the network identifiers differ", p.For, strings.Join(links, ", ")), Remedy: free}
+		return api.Finding{Check: check, Level: api.Warn, Detail: fmt.Sprintf("for %s: VXLAN device %s uses it too, which works as long as the network identifiers differ", p.For, strings.Join(links, ", ")), Remedy: free}
 	}
-	return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("for %s: held by the kernel or by a process in another namespace (%v)", p.For, err), Remedy: free}
+	return api.Finding{Check: check, Level: api.Bad, Detail: fmt.Sprintf("for %s: held by the kernel or by a process in another namespace (%v)", p.For, err), Remedy: free}
 }
 
 func allOurs(links []string) bool {
@@ -148,7 +149,7 @@ func holder(p Port) (by process, err error) {
 
 // socketsOn finds in a table of /proc/net the sockets that listen on a port.
 func socketsOn(table string, p Port) (inodes []string) {
-	for _, s := range listeners.Parse(p.Protocol, table) {
+	for _, s := range hostinfo.ParseListeners(p.Protocol, table) {
 		if int(s.Addr.Port()) == p.Number && s.Inode != "0" {
 			inodes = append(inodes, s.Inode)
 		}

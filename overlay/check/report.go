@@ -3,6 +3,8 @@ package check
 import (
 	"net/netip"
 	"time"
+
+	"shoal/api"
 )
 
 // Path is where a node answers a Request, to managers only.
@@ -32,10 +34,10 @@ type Peer struct {
 
 // Report is what a node answers.
 type Report struct {
-	NodeID   string    `json:"nodeID"`
-	Received time.Time `json:"received"`
-	Sent     time.Time `json:"sent"` // both on the node's own clock
-	Findings []Finding `json:"findings"`
+	NodeID   string        `json:"nodeID"`
+	Received time.Time     `json:"received"`
+	Sent     time.Time     `json:"sent"` // both on the node's own clock
+	Findings []api.Finding `json:"findings"`
 	// Audited says that the data plane was compared with what should be.
 	Audited     bool     `json:"audited"`
 	Compared    int      `json:"compared"`

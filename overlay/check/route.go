@@ -9,7 +9,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"shoal/internal/publicaddr"
+	"shoal/api"
+	"shoal/internal/net/nodeaddr"
 	overlaylink "shoal/overlay/link"
 	"shoal/overlay/tunnel"
 )
@@ -24,15 +25,15 @@ type route struct {
 }
 
 // addresses looks at what the host is connected to.
-func addresses(o Options) (found []Finding) {
+func addresses(o Options) (found []api.Finding) {
 	routes, err := hostRoutes()
 	if err != nil {
-		return []Finding{{Check: "routes", Level: Warn, Detail: err.Error(), Remedy: "run this as root"}}
+		return []api.Finding{{Check: "routes", Level: api.Warn, Detail: err.Error(), Remedy: "run this as root"}}
 	}
 	found = clashes(routes, o)
-	if (o.BehindNAT || publicaddr.Is(o.Advertise)) && !tunnel.Available() {
-		found = append(found, Finding{
-			Check: "encryption", Level: Warn, Detail: "this host has a public address, but cannot encrypt its traffic to other nodes",
+	if (o.BehindNAT || nodeaddr.IsPublic(o.Advertise)) && !tunnel.Available() {
+		found = append(found, api.Finding{
+			Check: "encryption", Level: api.Warn, Detail: "this host has a public address, but cannot encrypt its traffic to other nodes",
 			Remedy: `run "modprobe wireguard" or "modprobe tun", and then "shoal update --encrypt all" on a manager`,
 		})
 	}
@@ -43,7 +44,7 @@ func addresses(o Options) (found []Finding) {
 	}
 	link, err := underlay(o.Advertise, routes)
 	if err != nil {
-		return append(found, Finding{Check: "address", Level: Bad, Detail: err.Error(), Remedy: "set --advertise-addr to an address of this host that the other nodes can reach"})
+		return append(found, api.Finding{Check: "address", Level: api.Bad, Detail: err.Error(), Remedy: "set --advertise-addr to an address of this host that the other nodes can reach"})
 	}
 	return append(found, mtu(link.Name, link.MTU))
 }
@@ -83,7 +84,7 @@ func hostRoutes() (routes []route, err error) {
 
 // clashes says where the host has a route into what is, or will be, a subnet of
 // the cluster. The default route is none.
-func clashes(routes []route, o Options) (found []Finding) {
+func clashes(routes []route, o Options) (found []api.Finding) {
 	for _, r := range routes {
 		if r.dst.Bits() < minNetworkBits {
 			continue
@@ -94,13 +95,13 @@ func clashes(routes []route, o Options) (found []Finding) {
 		inUse := false
 		for _, s := range o.Subnets {
 			if s.Overlaps(r.dst) {
-				found = append(found, Finding{Check: "subnets", Level: Bad, Detail: detail(s) + ", which the cluster uses", Remedy: "narrow the route, or choose other addresses: 'shoal network create --subnet' for a network, 'shoal init --mesh-pool' for a new cluster"})
+				found = append(found, api.Finding{Check: "subnets", Level: api.Bad, Detail: detail(s) + ", which the cluster uses", Remedy: "narrow the route, or choose other addresses: 'shoal network create --subnet' for a network, 'shoal init --mesh-pool' for a new cluster"})
 				inUse = true
 			}
 		}
 		for _, p := range o.Pools {
 			if !inUse && p.Overlaps(r.dst) {
-				found = append(found, Finding{Check: "subnets", Level: Warn, Detail: detail(p) + ", the default address pool", Remedy: "new networks avoid the routes of nodes; if tasks must reach other addresses in the pool, use 'shoal network create --subnet'"})
+				found = append(found, api.Finding{Check: "subnets", Level: api.Warn, Detail: detail(p) + ", the default address pool", Remedy: "new networks avoid the routes of nodes; if tasks must reach other addresses in the pool, use 'shoal network create --subnet'"})
 			}
 		}
 	}
@@ -141,9 +142,9 @@ func underlay(advertise netip.Addr, routes []route) (net.Interface, error) {
 	return net.Interface{}, fmt.Errorf("no interface has %s", advertise)
 }
 
-func mtu(link string, size int) Finding {
+func mtu(link string, size int) api.Finding {
 	if size < 1280+vxlanOverhead {
-		return Finding{Check: "mtu", Level: Warn, Detail: fmt.Sprintf("%s has an MTU of %d, so overlay networks and published ports on this node use only IPv4", link, size), Remedy: "raise the MTU to at least 1330 if you need IPv6"}
+		return api.Finding{Check: "mtu", Level: api.Warn, Detail: fmt.Sprintf("%s has an MTU of %d, so overlay networks and published ports on this node use only IPv4", link, size), Remedy: "raise the MTU to at least 1330 if you need IPv6"}
 	}
 	return ok("mtu", "%s has an MTU of %d", link, size)
 }

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"shoal/internal/helperproc"
+	"shoal/internal/host/helperproc"
 )
 
 // Standby describes the process that answers queries while the daemon is down.

@@ -5,7 +5,7 @@ package filter
 import (
 	"testing"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // weighted makes b2 the canary.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
@@ -23,15 +24,25 @@ const (
 	hopLimit       = 64
 )
 
-// challengeClient gets a translated TCP connection to a lost backend reset, after its entry was deleted.
+// Any of these three packets can be lost, and nothing else would repeat it. Linux responds to one
+// such segment in 500 ms, and a repetition does not affect a client that has been reset.
+const (
+	challengeRepeats  = 4
+	challengeInterval = time.Second
+)
+
+// needsChallenge reports whether an entry is that of a translated TCP connection to a lost backend.
 // It skips one that is closing, because a reset could discard a response that the client has not read yet.
-func (d doomed) challengeClient(entry []byte) error {
-	client, target, _ := portTuple(attrBytes(entry, nl.CTA_TUPLE_ORIG), unix.IPPROTO_TCP)
+func (d doomed) needsChallenge(entry []byte) bool {
+	_, target, _ := tupleOf(attrBytes(entry, nl.CTA_TUPLE_ORIG))
 	backend, _, _ := tupleOf(attrBytes(entry, nl.CTA_TUPLE_REPLY))
-	hasLostBackend := d.gone[backend] && backend != target.Addr()
-	if !hasLostBackend || tcpState(entry) != nl.TCP_CONNTRACK_ESTABLISHED {
-		return nil
-	}
+	hasLostBackend := d.gone[backend] && backend != target
+	return hasLostBackend && tcpState(entry) == nl.TCP_CONNTRACK_ESTABLISHED
+}
+
+// challengeClient gets a connection reset, after its entry was deleted.
+func challengeClient(entry []byte) error {
+	client, target, _ := portTuple(attrBytes(entry, nl.CTA_TUPLE_ORIG), unix.IPPROTO_TCP)
 	var mark uint32 // routes to a client on an overlay
 	if value := attrBytes(entry, nl.CTA_MARK); len(value) == 4 {
 		mark = binary.BigEndian.Uint32(value)

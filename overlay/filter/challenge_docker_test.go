@@ -4,6 +4,7 @@ package filter
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"testing"
 	"time"
@@ -41,6 +42,30 @@ func TestWaitingClientIsReset(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestALostChallengeIsRepeated(t *testing.T) {
+	y := newYard(t)
+	y.serve("b1", "80")
+	f := newFilter(t)
+	apply(t, f, withBackends(0, 1))
+	conn := y.openIdle("c", "10.252.1.100:80")
+	const headerBytes = ipv4HeaderSize + tcpHeaderSize
+	y.in("c", func() { // loses the first two
+		y.run(fmt.Sprintf("iptables -A INPUT -p tcp --tcp-flags SYN,ACK SYN,ACK -m quota --quota %d -j DROP", 2*headerBytes))
+	})
+	y.run("ip link set vb1 down")
+	apply(t, f, withBackends(1, 0))
+	_, found, err := doomed{gone: set("10.252.1.2")}.forget()
+	for d := (doubts{flows: found}); len(d.flows) > 0 && err == nil; d = d.next(time.Now()) {
+		_, err = d.forget()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, unix.ECONNRESET) {
+		t.Errorf("%v, want a reset", err)
 	}
 }
 

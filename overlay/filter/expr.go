@@ -27,15 +27,14 @@ type family struct {
 	addr              nftables.SetDatatype
 	loopback          netip.Prefix
 	vips, vipSet, own string // names of sets and maps
-	pairs             string // the set of address pairs that share one of Want.Groups
 	// The sets of Want.Starting: by address, and by link and address.
 	starting, startingOn string
 }
 
 func families() []family {
 	return []family{
-		{unix.NFPROTO_IPV4, unix.NFPROTO_IPV4, 12, 16, 4, second4, nftables.TypeIPAddr, netip.MustParsePrefix("127.0.0.0/8"), "vip4", "vips4", "self4", "pairs4", "starting4", "starting_on4"},
-		{unix.NFPROTO_IPV6, unix.NFPROTO_IPV6, 8, 24, 16, second16, nftables.TypeIP6Addr, netip.MustParsePrefix("::1/128"), "vip6", "vips6", "self6", "pairs6", "starting6", "starting_on6"},
+		{unix.NFPROTO_IPV4, unix.NFPROTO_IPV4, 12, 16, 4, second4, nftables.TypeIPAddr, netip.MustParsePrefix("127.0.0.0/8"), "vip4", "vips4", "self4", "starting4", "starting_on4"},
+		{unix.NFPROTO_IPV6, unix.NFPROTO_IPV6, 8, 24, 16, second16, nftables.TypeIP6Addr, netip.MustParsePrefix("::1/128"), "vip6", "vips6", "self6", "starting6", "starting_on6"},
 	}
 }
 

@@ -115,9 +115,6 @@ func narrow(before, after Want) (b, a Want) {
 			x.Canary == y.Canary && slices.Equal(x.Backends, y.Backends)
 	})
 	equal := func(x, y netip.Addr) bool { return x == y }
-	if slices.EqualFunc(b.Groups, a.Groups, slices.Equal) { // groups overlap, so they cannot be trimmed
-		b.Groups, a.Groups = nil, nil
-	}
 	b.Counters, a.Counters = trim(b.Counters, a.Counters, func(x, y string) bool { return x == y })
 	b.Policies, a.Policies = trim(b.Policies, a.Policies, Policy.equal)
 	b.Local, a.Local = trim(b.Local, a.Local, equal)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -85,10 +86,25 @@ func (d doomed) without(o doomed) doomed {
 // all, and a client asks again after a second (RFC 6298).
 const doubtTime = 300 * time.Millisecond
 
-// doubts are connections that had no answer yet when they were looked at.
+// doubts are connections that had no answer yet when they were looked at, and those whose clients were challenged.
 type doubts struct {
-	flows []flow
-	due   time.Time
+	flows   []flow
+	due     time.Time
+	repeats int // of the challenge, so far
+}
+
+// next returns the challenges that are to be repeated once more. It may have no flows.
+func (d doubts) next(now time.Time) doubts {
+	later := doubts{due: now.Add(challengeInterval), repeats: d.repeats + 1}
+	if later.repeats < challengeRepeats {
+		later.flows = slices.DeleteFunc(slices.Clone(d.flows), func(c flow) bool { return !c.wasChallenged() })
+	}
+	return later
+}
+
+// wasChallenged is for a flow among doubts.
+func (c flow) wasChallenged() bool {
+	return tcpState(c.told) == nl.TCP_CONNTRACK_ESTABLISHED && answered(c.told)
 }
 
 // flow is a connection as the kernel has told it.
@@ -105,6 +121,7 @@ func (f *Filter) ResetFlows(ctx context.Context) error {
 	for {
 		var due <-chan time.Time
 		if len(open) > 0 {
+			slices.SortFunc(open, func(a, b doubts) int { return a.due.Compare(b.due) })
 			due = time.After(time.Until(open[0].due))
 		}
 		var n int
@@ -113,10 +130,13 @@ func (f *Filter) ResetFlows(ctx context.Context) error {
 		case <-f.flows.wake:
 			var found []flow
 			if n, found, err = f.flows.forget(doomed.forget); len(found) > 0 {
-				open = append(open, doubts{found, time.Now().Add(doubtTime)})
+				open = append(open, doubts{flows: found, due: time.Now().Add(doubtTime)})
 			}
 		case <-due:
 			n, err = open[0].forget()
+			if later := open[0].next(time.Now()); len(later.flows) > 0 {
+				open = append(open, later)
+			}
 			open = open[1:]
 		case <-ctx.Done():
 			return ctx.Err()
@@ -157,7 +177,7 @@ func (f *flows) forget(do func(doomed) (int, []flow, error)) (n int, found []flo
 // backends that have stopped serving those of UDP. The next packet of any other
 // is one that nobody knows: of TCP it is answered with a reset. It returns those
 // to backends that have stopped serving which have no answer, yet: a client that
-// asks again must not find the backend gone.
+// asks again must not find the backend gone. It also returns those whose clients it has challenged.
 func (d doomed) forget() (n int, found []flow, err error) {
 	var failed []error
 	for _, q := range d.queries() {
@@ -182,7 +202,10 @@ func (d doomed) forget() (n int, found []flow, err error) {
 					continue
 				}
 				n++
-				failed = append(failed, d.challengeClient(told))
+				if d.needsChallenge(told) {
+					found = append(found, flow{q.family, told})
+					failed = append(failed, challengeClient(told))
+				}
 			}
 		}
 	}
@@ -191,10 +214,14 @@ func (d doomed) forget() (n int, found []flow, err error) {
 
 // forget removes those that still have no answer. Each is looked at again right
 // before: an answer that comes in between belongs to a connection that nobody
-// would know.
+// would know. It challenges the clients of the others again.
 func (d doubts) forget() (n int, err error) {
 	var failed []error
 	for _, c := range d.flows {
+		if c.wasChallenged() {
+			_ = challengeClient(c.told) // its network may be gone; an error of the first attempt was reported
+			continue
+		}
 		now, err := c.again()
 		if err == nil && now != nil && !answered(now) {
 			if err = remove(c.family, now); err == nil {

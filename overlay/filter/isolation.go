@@ -1,8 +1,6 @@
 package filter
 
 import (
-	"net/netip"
-
 	"github.com/google/nftables"
 	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
@@ -39,9 +37,6 @@ func (b *batch) isolate(w Want) {
 		isKind := []expr.Any{payload(expr.PayloadBaseTransportHeader, 0, 1, reg), cmp(expr.CmpOpEq, []byte{kind})}
 		add(iif(w.MeshBridge), oif(w.MeshBridge), proto(unix.IPPROTO_ICMPV6), isKind, accept())
 	}
-	for _, f := range families() {
-		add(iif(w.MeshBridge), oif(w.MeshBridge), isFamily(f), []expr.Any{saddr(f), daddr(f, f.second)}, in(b.sets[f.pairs]), accept())
-	}
 	add(oifPrefix(owned), drop())
 	// The engine's own isolation does not know ingress interfaces.
 	add(iifPrefix(ingressPrefix), oifPrefix("docker"), drop())
@@ -64,20 +59,6 @@ func addBridges(add func(set string, key []byte), w Want) {
 	}
 	for _, name := range w.PolicyBridges {
 		add(setPolicyBridges, linkName(name))
-	}
-}
-
-// addPairs adds each source and destination within a group to the set of their family.
-func addPairs(add func(set string, key []byte), groups [][]netip.Addr) {
-	for _, group := range groups {
-		for _, from := range group {
-			set := familyOf(from).pairs
-			for _, to := range group {
-				if from != to && from.Is4() == to.Is4() {
-					add(set, append(from.AsSlice(), to.AsSlice()...))
-				}
-			}
-		}
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/listeners"
+	"shoal/internal/host/hostinfo"
 )
 
 const (
@@ -129,7 +129,7 @@ func (p *ports) check(id portID, sockets func() map[uint16][]netip.Addr, now tim
 // listening returns the host's listening addresses by port, read on first use.
 func listening(protocol string) func() map[uint16][]netip.Addr {
 	return sync.OnceValue(func() map[uint16][]netip.Addr {
-		sockets, _ := listeners.List(protocol) // the data plane cannot work without /proc
+		sockets, _ := hostinfo.Listeners(protocol) // the data plane cannot work without /proc
 		byPort := map[uint16][]netip.Addr{}
 		for _, s := range sockets {
 			byPort[s.Addr.Port()] = append(byPort[s.Addr.Port()], s.Addr.Addr())

@@ -12,7 +12,7 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 // flood opens connections from a namespace until stop is set.

@@ -125,7 +125,6 @@ func shapes() map[string]nftables.Set {
 		m[f.vips] = nftables.Set{KeyType: f.addr, IsMap: true, DataType: nftables.TypeVerdict}
 		m[f.vipSet] = nftables.Set{KeyType: nftables.MustConcatSetType(nftables.TypeIFName, f.addr), Concatenation: true}
 		m[f.own] = nftables.Set{KeyType: nftables.MustConcatSetType(f.addr, f.addr), Concatenation: true}
-		m[f.pairs] = m[f.own]
 		m[f.starting] = nftables.Set{KeyType: f.addr}
 		m[f.startingOn] = m[f.vipSet]
 	}
@@ -338,7 +337,6 @@ func elementsOf(w Want) map[string][]nftables.SetElement {
 			add(setPorts, key)
 		}
 	}
-	addPairs(add, w.Groups)
 	addStarting(add, w.Starting)
 	addStaleElements(m, w.Stale)
 	for _, a := range w.Local {

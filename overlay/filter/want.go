@@ -15,8 +15,6 @@ type Want struct {
 	Internal                         []string       // the Bridges of internal networks
 	// Subnets contain every address that a backend can have: the whole mesh, and this node's networks.
 	Subnets []netip.Prefix
-	// Groups are addresses on MeshBridge that may reach each other.
-	Groups [][]netip.Addr
 
 	VIPs  []VIP
 	Ports []Port

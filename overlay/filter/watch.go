@@ -12,7 +12,7 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"shoal/overlay/internal/nlwatch"
+	"shoal/overlay/nlwatch"
 )
 
 // Watch calls notify whenever another program has changed rules, until ctx ends.

@@ -54,7 +54,7 @@ func Release(addr netip.Addr) error {
 		if !isFloating(a, addr) {
 			continue
 		}
-		err := netlink.AddrDel(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: a.LinkIndex}}, &netlink.Addr{IPNet: a.IPNet})
+		err := netlink.AddrDel(&netlink.Device{Index: a.LinkIndex}, &netlink.Addr{IPNet: a.IPNet})
 		if err != nil && !errors.Is(err, unix.EADDRNOTAVAIL) {
 			return fmt.Errorf("remove %s: %w", addr, err)
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 var shared = netip.MustParseAddr("192.0.2.100")

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/listeners"
+	"shoal/internal/host/hostinfo"
 )
 
 // connectionKey is the same for a packet and its retransmissions.
@@ -151,14 +151,14 @@ type socketKey struct {
 // scan is a task's listening sockets at one time.
 type scan struct {
 	at      time.Time
-	sockets []listeners.Socket
+	sockets []hostinfo.Socket
 	err     error
 }
 
 // accepts ignores the address family, so that an IPv6 client of an IPv4 server is
 // refused at once and can fall back. Loopback sockets include the engine's resolver.
 func (s scan) accepts(port uint16) bool {
-	return slices.ContainsFunc(s.sockets, func(l listeners.Socket) bool { return l.Addr.Port() == port && !l.Addr.Addr().IsLoopback() })
+	return slices.ContainsFunc(s.sockets, func(l hostinfo.Socket) bool { return l.Addr.Port() == port && !l.Addr.Addr().IsLoopback() })
 }
 
 // listenerState looks for a flow's listener, at most once per task and pollPeriod.

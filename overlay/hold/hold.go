@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/backoff"
-	"shoal/internal/listeners"
+	"shoal/internal/host/hostinfo"
 	"shoal/internal/wakeup"
 )
 
@@ -69,7 +69,7 @@ type Holder struct {
 	cfg     Config
 	metrics *metrics
 	open    func() (queues, error)
-	list    func(pid int, protocol string) ([]listeners.Socket, error)
+	list    func(pid int, protocol string) ([]hostinfo.Socket, error)
 	opened  chan struct{} // closed when queues is set
 	changed chan struct{} // 1: a connection is held, or the targets have changed
 
@@ -93,7 +93,7 @@ func New(cfg Config) (*Holder, error) {
 		return nil, err
 	}
 	return &Holder{
-		cfg: cfg, metrics: m, open: openQueues, list: listeners.ListOf, opened: make(chan struct{}), changed: make(chan struct{}, 1),
+		cfg: cfg, metrics: m, open: openQueues, list: hostinfo.ListenersOf, opened: make(chan struct{}), changed: make(chan struct{}, 1),
 		held: map[connectionKey]*connection{}, counts: map[string]int{}, waking: map[string]bool{}, sockets: map[socketKey]scan{},
 	}, nil
 }

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/backoff"
-	"shoal/internal/listeners"
+	"shoal/internal/host/hostinfo"
 )
 
 // node is a running Holder with a fake kernel and leader.
@@ -28,7 +28,7 @@ type node struct {
 	verdicts map[uint32]verdict
 	wakes    int
 	wakeErr  error
-	sockets  []listeners.Socket
+	sockets  []hostinfo.Socket
 	listErr  error
 }
 
@@ -77,7 +77,7 @@ func run(t *testing.T, targets func() Targets, test func(*testing.T, *node)) {
 			t.Fatal(err)
 		}
 		n.open = func() (queues, error) { return n, nil }
-		n.list = func(int, string) (list []listeners.Socket, err error) {
+		n.list = func(int, string) (list []hostinfo.Socket, err error) {
 			n.with(func() { list, err = n.sockets, n.listErr })
 			return list, err
 		}
@@ -170,7 +170,7 @@ func TestPacketThatMissedTheReleaseIsRepeated(t *testing.T) {
 func TestConnectionsWaitForTheirOwnListener(t *testing.T) {
 	run(t, starting, func(t *testing.T, n *node) {
 		listen := func(addr string) {
-			n.with(func() { n.sockets = append(n.sockets, listeners.Socket{Addr: netip.MustParseAddrPort(addr)}) })
+			n.with(func() { n.sockets = append(n.sockets, hostinfo.Socket{Addr: netip.MustParseAddrPort(addr)}) })
 		}
 		listen("127.0.0.1:80")
 		web, closed := n.connect(QueueTranslated, 1, "10.0.1.9:80"), n.connect(QueueDirect, 1, "10.0.1.9:81")

@@ -1,6 +1,6 @@
 package hold
 
-import "shoal/internal/nfqueue"
+import "shoal/overlay/nfqueue"
 
 // Queue is the number of an NFQUEUE. The numbers are far from those that
 // intrusion detection systems use by default.

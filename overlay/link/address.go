@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/internal/backoff"
-	"shoal/overlay/internal/nlwatch"
+	"shoal/overlay/nlwatch"
 )
 
 // WatchAddresses calls notify at first and whenever an address of this host has

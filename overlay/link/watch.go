@@ -8,7 +8,7 @@ import (
 	"slices"
 	"syscall"
 
-	"shoal/overlay/internal/nlwatch"
+	"shoal/overlay/nlwatch"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/overlay/internal/nlwatch"
+	"shoal/overlay/nlwatch"
 )
 
 func TestStartAndStopOfAContainerAreRoutine(t *testing.T) {

@@ -39,7 +39,6 @@ const (
 
 func attachmentKind() kindSpec[*Attachment] {
 	return kindSpec[*Attachment]{
-		level:   1,
 		lowDisk: allowCreate,
 		indexes: []index[*Attachment]{
 			newMultiIndex(func(a *Attachment, yield func(string)) { addrKeys(a.Addrs, yield) }),

@@ -25,16 +25,16 @@ type Audit struct {
 	What []string `json:",omitempty"` // "put service web"
 
 	// Action is the sentence without its author: "scaled service web from 1 to 3 replicas".
-	Action string `json:",omitempty" level:"5"`
+	Action string `json:",omitempty"`
 	// Topic is set if timelines show the record: those of Stacks, in which "" stands for the objects outside stacks.
-	Topic   timeline.Kind `json:",omitempty" level:"5"`
-	Stacks  []string      `json:",omitempty" level:"5"`
-	Service string        `json:",omitempty" level:"5"`
+	Topic   timeline.Kind `json:",omitempty"`
+	Stacks  []string      `json:",omitempty"`
+	Service string        `json:",omitempty"`
 	// Revision and Commit are those of the StackRevision that the change has created, and outlast it.
-	Revision uint64           `json:",omitempty" level:"5"`
-	Commit   stackspec.Commit `json:",omitzero" level:"5"`
+	Revision uint64           `json:",omitempty"`
+	Commit   stackspec.Commit `json:",omitzero"`
 	// At is the time of an access to a container, which is recorded afterwards.
-	At time.Time `json:",omitzero" level:"5"`
+	At time.Time `json:",omitzero"`
 }
 
 // Time returns when it happened.
@@ -50,7 +50,6 @@ func (a *Audit) meta() *swarm.Meta { return &a.Meta }
 
 func auditKind() kindSpec[*Audit] {
 	return kindSpec[*Audit]{
-		level:   1,
 		lowDisk: allowCreate,
 	}
 }

@@ -13,7 +13,6 @@ import (
 const (
 	KindAutoscaler      Kind = "autoscaler"
 	KindScalingDecision Kind = "scalingdecision"
-	LevelAutoscaling         = 2
 )
 
 // Autoscaler is what the autoscaler of a service must remember across leader changes.
@@ -70,11 +69,11 @@ func (d *ScalingDecision) Key() string { return RevisionKey(d.ServiceID, d.Numbe
 func (d *ScalingDecision) meta() *swarm.Meta { return &d.Meta }
 
 func autoscalerKind() kindSpec[*Autoscaler] {
-	return kindSpec[*Autoscaler]{level: LevelAutoscaling, lowDisk: allowCreate}
+	return kindSpec[*Autoscaler]{lowDisk: allowCreate}
 }
 
 func scalingDecisionKind() kindSpec[*ScalingDecision] {
-	return kindSpec[*ScalingDecision]{level: LevelAutoscaling, lowDisk: allowCreate}
+	return kindSpec[*ScalingDecision]{lowDisk: allowCreate}
 }
 
 // Autoscaler returns the record of a service, or nil.
@@ -91,11 +90,6 @@ func (v *View) ScalingDecisions(serviceID string) iter.Seq[*ScalingDecision] {
 		serviceID += "/"
 	}
 	return tablePrefix(v.tables.scalingDecisions, serviceID)
-}
-
-// Autoscales reports whether the cluster's feature level allows autoscaling.
-func (v *View) Autoscales() bool {
-	return v.HasLevel(LevelAutoscaling)
 }
 
 // AutoscalePolicy returns the setting, or else the policy in the label. It is nil
@@ -135,7 +129,7 @@ func (s *Service) WakesOnConnection() bool {
 // controls it. Redeploys and rollbacks call it, so that they do not undo scaling.
 func (v *View) KeepReplicas(next, old *Service) {
 	p := next.AutoscalePolicy()
-	if !v.Autoscales() || !p.Applies() {
+	if !p.Applies() {
 		next.Scaling = ScalingOverride{Paused: p != nil && next.Scaling.Paused}
 		return
 	}

@@ -12,12 +12,6 @@ import (
 // KindBackupRepository is the kind of BackupRepository.
 const KindBackupRepository Kind = "backuprepository"
 
-// LevelBackups is the feature level from which repositories and backup schedules are stored.
-const LevelBackups = 3
-
-// LevelBackupHistory is the feature level from which a BackupRecord remembers drills and sizes.
-const LevelBackupHistory = 5
-
 // OperationBackup is the Type of a VolumeOperation that backs up a volume or, without parts, the cluster.
 const OperationBackup = "backup"
 
@@ -46,14 +40,14 @@ type BackupRecord struct {
 	// DamagedID is the backup that last failed a verification. It outlasts a rebuild.
 	DamagedID string `json:",omitempty"`
 	// DataID is that of the volume's backups. A volume that starts empty gets a new one, and a restored one that of its backup.
-	DataID string `json:",omitempty" level:"4"`
+	DataID string `json:",omitempty"`
 	// Keeps are the settings of retention that were last seen.
-	Keeps string `json:",omitempty" level:"4"`
+	Keeps string `json:",omitempty"`
 	// DrillPassed means that the volume's service has started in a drill, so a failure of one says something about the data.
-	DrillPassed bool `json:",omitempty" level:"5"`
+	DrillPassed bool `json:",omitempty"`
 	// LargerID and LargerBytes are those of the backup after which the volume has lost most of its data.
-	LargerID    string `json:",omitempty" level:"5"`
-	LargerBytes int64  `json:",omitempty" level:"5"`
+	LargerID    string `json:",omitempty"`
+	LargerBytes int64  `json:",omitempty"`
 }
 
 // Retention is the state of the removal of old backups.
@@ -63,7 +57,7 @@ type Retention struct {
 	Error    string    `json:",omitempty"`
 	PrunedAt time.Time `json:",omitzero"` // when unused data was last deleted
 	// Urgent means that space is to be freed at once, because a backup did not fit or fewer are to be kept.
-	Urgent bool `json:",omitempty" level:"4"`
+	Urgent bool `json:",omitempty"`
 }
 
 // Kind implements Object.
@@ -75,7 +69,7 @@ func (r *BackupRepository) Key() string { return r.Spec.Name }
 func (r *BackupRepository) meta() *swarm.Meta { return &r.Meta }
 
 func backupRepositoryKind() kindSpec[*BackupRepository] {
-	return kindSpec[*BackupRepository]{level: LevelBackups, lowDisk: refuseCreate}
+	return kindSpec[*BackupRepository]{lowDisk: refuseCreate}
 }
 
 // BackupRepository returns the repository with this name, or nil.

@@ -32,7 +32,7 @@ type Certificate struct {
 	RefreshAt time.Time        `json:",omitzero"`
 	Order     CertificateOrder `json:",omitzero"`
 	// Challenge may exist in its zone. It outlives its order until it has been removed from there.
-	Challenge *ChallengeRecord `json:",omitempty" level:"4"`
+	Challenge *ChallengeRecord `json:",omitempty"`
 }
 
 // ChallengeRecord is the TXT record of a DNS-01 challenge.
@@ -69,7 +69,7 @@ func (c *Certificate) Key() string { return c.Host }
 func (c *Certificate) meta() *swarm.Meta { return &c.Meta }
 
 func certificateKind() kindSpec[*Certificate] {
-	return kindSpec[*Certificate]{level: LevelRoutes, lowDisk: allowCreate}
+	return kindSpec[*Certificate]{lowDisk: allowCreate}
 }
 
 // Certificate returns the certificate of a host, or nil.
@@ -96,7 +96,7 @@ func (*Issuer) Key() string { return string(KindIssuer) }
 func (i *Issuer) meta() *swarm.Meta { return &i.Meta }
 
 func issuerKind() kindSpec[*Issuer] {
-	return kindSpec[*Issuer]{level: LevelRoutes, lowDisk: allowCreate}
+	return kindSpec[*Issuer]{lowDisk: allowCreate}
 }
 
 // Issuer returns the issuer, or nil before the first certificate.

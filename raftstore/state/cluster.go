@@ -62,25 +62,24 @@ type Cluster struct {
 	// StandbyAfter is how long a manager is down before one that stands by votes in
 	// its place; 0: see StandbyTime.
 	StandbyAfter time.Duration `json:",omitempty"`
-	// CapabilitiesSince is when the cluster was raised to LevelCapabilities. It is
-	// zero if the cluster was created at that level or later.
-	CapabilitiesSince time.Time `json:",omitzero" level:"2"`
+	// CapabilitiesSince is unused. Clusters of version 0.1.0 have stored it.
+	CapabilitiesSince time.Time `json:",omitzero"`
 	// OnNodeLoss is the default for volumes; "": volumespec.Wait.
-	OnNodeLoss string `json:",omitempty" level:"2"`
+	OnNodeLoss string `json:",omitempty"`
 	// Routing applies to all routes.
-	Routing ingress.Settings `json:",omitzero" level:"3"`
+	Routing ingress.Settings `json:",omitzero"`
 	// Maintenance is sorted by host. It is not part of a service, so that no deploy ends it.
-	Maintenance []ingress.Maintenance `json:",omitempty" level:"4"`
+	Maintenance []ingress.Maintenance `json:",omitempty"`
 
-	Transport Transport `json:",omitzero" level:"4"`
+	Transport Transport `json:",omitzero"`
 
 	// Rebuilding is set from a restore out of a repository until the lost volumes are restored.
 	// Meanwhile no backup schedule runs, and no lost volume is replaced by an empty one.
-	Rebuilding bool `json:",omitempty" level:"3"`
+	Rebuilding bool `json:",omitempty"`
 	// ConfirmedEpoch is the last Era in which an admin has reviewed the credentials.
-	ConfirmedEpoch uint64 `json:",omitempty" level:"5"`
+	ConfirmedEpoch uint64 `json:",omitempty"`
 	// RestoredAt is when the state was last restored from a backup. Objects that were created earlier come from that.
-	RestoredAt time.Time `json:",omitzero" level:"5"`
+	RestoredAt time.Time `json:",omitzero"`
 }
 
 // Kind implements Object.
@@ -93,7 +92,6 @@ func (c *Cluster) meta() *swarm.Meta { return &c.Meta }
 
 func clusterKind() kindSpec[*Cluster] {
 	return kindSpec[*Cluster]{
-		level:   1,
 		lowDisk: allowCreate,
 	}
 }

@@ -26,7 +26,6 @@ func (c *Config) meta() *swarm.Meta { return &c.Meta }
 
 func configKind() kindSpec[*Config] {
 	return kindSpec[*Config]{
-		level:   1,
 		lowDisk: refuseCreate,
 		name:    func(c *Config) string { return c.Spec.Name },
 		indexes: []index[*Config]{

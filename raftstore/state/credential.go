@@ -11,15 +11,6 @@ import (
 // KindCredential is the kind of Credential.
 const KindCredential Kind = "credential"
 
-// LevelCredentials is the feature level from which credentials are stored.
-const LevelCredentials = 2
-
-// LevelOwners is the feature level of Credential.Origin, Cluster.ConfirmedEpoch and access.Match.
-const LevelOwners = 5
-
-// LevelImageUpload is the level from which every leader checks the names of uploaded images.
-const LevelImageUpload = 3
-
 // Credential holds the rights of a token or certificate. Deleting it revokes the token or certificate.
 type Credential struct {
 	ID string
@@ -28,8 +19,8 @@ type Credential struct {
 	CreatedBy string
 	// Hash is the SHA-256 of a token's secret, in hexadecimal. A certificate has none.
 	Hash string `json:",omitempty"`
-	// Origin is zero for a Git source, for a login with one rule, and for a credential from before LevelOwners. Package lineage derives it then.
-	Origin access.Origin `json:",omitzero" level:"5"`
+	// Origin is zero for a Git source. Package lineage derives it then.
+	Origin access.Origin `json:",omitzero"`
 }
 
 // Kind implements Object.
@@ -52,8 +43,8 @@ const credentialByHash = 1
 
 func credentialKind() kindSpec[*Credential] {
 	return kindSpec[*Credential]{
-		level: LevelCredentials, lowDisk: refuseCreate,
-		name: func(c *Credential) string { return c.Identity.Name },
+		lowDisk: refuseCreate,
+		name:    func(c *Credential) string { return c.Identity.Name },
 		indexes: []index[*Credential]{
 			newIndex(func(c *Credential) (string, bool) { return c.Identity.Name, true }, nil),
 			newIndex(func(c *Credential) (string, bool) { return c.Hash, c.Hash != "" }, nil),

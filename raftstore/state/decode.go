@@ -1,11 +1,10 @@
 package state
 
 import (
+	jsonv1 "encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
-
-	jsonv2 "github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
 // decodeOptions read what encoding/json writes. Its way of reporting errors is left

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 // Released managers decode with encoding/json, and replicas must not differ.

@@ -12,9 +12,6 @@ import (
 // KindDestination is the kind of Destination.
 const KindDestination Kind = "destination"
 
-// LevelDestinations is the feature level from which destinations are stored.
-const LevelDestinations = 3
-
 // Destination receives notifications.
 type Destination struct {
 	swarm.Meta
@@ -43,7 +40,7 @@ type TrackedProblem struct {
 	// Flapping means that it has returned soon after it ended.
 	Flapping bool `json:",omitempty"`
 	// Variants identify the causes and versions with which it was announced, separated by spaces.
-	Variants string `json:",omitempty" level:"5"`
+	Variants string `json:",omitempty"`
 }
 
 // Kind implements Object.
@@ -55,7 +52,7 @@ func (d *Destination) Key() string { return d.Spec.Name }
 func (d *Destination) meta() *swarm.Meta { return &d.Meta }
 
 func destinationKind() kindSpec[*Destination] {
-	return kindSpec[*Destination]{level: LevelDestinations, lowDisk: refuseCreate}
+	return kindSpec[*Destination]{lowDisk: refuseCreate}
 }
 
 // Destination returns the destination with this name, or nil.

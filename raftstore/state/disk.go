@@ -13,12 +13,6 @@ import (
 // KindDisk is the kind of Disk.
 const KindDisk Kind = "disk"
 
-// LevelCSI is the feature level from which CSI drivers can run.
-const LevelCSI = 4
-
-// LevelDiskFaults is the feature level of the fields that name a disk, and that track the faults of its driver.
-const LevelDiskFaults = 5
-
 // Disk records what a CSI driver has done, or may have done, for one location. It is written before each
 // call, so that any leader can repeat that. The disk may exist before it has a Handle.
 type Disk struct {
@@ -48,11 +42,11 @@ type Disk struct {
 	LastFault *DiskFault `json:",omitempty"`
 
 	// Metadata are the parameters that name its claim. They are stored, because a creation must be repeated unchanged.
-	Metadata map[string]string `json:",omitempty" level:"5"`
+	Metadata map[string]string `json:",omitempty"`
 	// ResizeBytes is the size of the last call to expand it, to which ResizeError may refer.
-	ResizeBytes int64 `json:",omitempty" level:"5"`
+	ResizeBytes int64 `json:",omitempty"`
 	// Refusals are the nodes that get no task with the disk for now, oldest first.
-	Refusals []DiskRefusal `json:",omitempty" level:"5"`
+	Refusals []DiskRefusal `json:",omitempty"`
 }
 
 // DiskRefusal is a node to which a driver has repeatedly failed to attach a disk.
@@ -85,9 +79,9 @@ type DiskAttachment struct {
 	// Evicted are the IDs of the tasks that must stop, because their mount has failed.
 	Evicted []string `json:",omitempty"`
 	// FailingSince is when attaching first failed in a way that another node might not.
-	FailingSince time.Time `json:",omitzero" level:"5"`
+	FailingSince time.Time `json:",omitzero"`
 	// CheckedWith is the ID of the driver's task under which the mount has last worked. A FUSE mount ends with that task.
-	CheckedWith string `json:",omitempty" level:"5"`
+	CheckedWith string `json:",omitempty"`
 }
 
 // DetachReason is why a disk may be detached.
@@ -110,7 +104,7 @@ func (d *Disk) meta() *swarm.Meta { return &d.Meta }
 
 func diskKind() kindSpec[*Disk] {
 	return kindSpec[*Disk]{
-		level: LevelCSI, lowDisk: allowCreate,
+		lowDisk: allowCreate,
 		indexes: []index[*Disk]{newMultiIndex(func(d *Disk, yield func(string)) {
 			for _, a := range d.Attachments {
 				yield(a.NodeID)

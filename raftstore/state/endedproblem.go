@@ -12,9 +12,6 @@ import (
 // KindEndedProblem is the kind of EndedProblem.
 const KindEndedProblem Kind = "endedproblem"
 
-// LevelTimeline is the feature level from which ended problems, commits and the stacks of audit records are stored.
-const LevelTimeline = 5
-
 // The bounds of ended problems. One stack, or the nodes together, cannot displace all others.
 const (
 	MaxEndedProblems        = 1000
@@ -39,7 +36,7 @@ func (p *EndedProblem) Key() string {
 func (p *EndedProblem) meta() *swarm.Meta { return &p.Meta }
 
 func endedProblemKind() kindSpec[*EndedProblem] {
-	return kindSpec[*EndedProblem]{level: LevelTimeline, lowDisk: allowCreate}
+	return kindSpec[*EndedProblem]{lowDisk: allowCreate}
 }
 
 // EndedProblems yields the ended problems by ID.

@@ -8,7 +8,7 @@ import (
 	"weak"
 
 	"shoal/api/appspec"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

@@ -13,7 +13,6 @@ import (
 const (
 	KindFailure      Kind = "failure"
 	KindFailureCount Kind = "failurecount"
-	LevelFailures         = 3
 )
 
 // Failure is a record of the failure history. It never changes.
@@ -31,7 +30,7 @@ func (f *Failure) Key() string { return f.Record.ID }
 func (f *Failure) meta() *swarm.Meta { return &f.Meta }
 
 func failureKind() kindSpec[*Failure] {
-	return kindSpec[*Failure]{level: LevelFailures, lowDisk: allowCreate}
+	return kindSpec[*Failure]{lowDisk: allowCreate}
 }
 
 // Failures yields the records by ID.
@@ -54,7 +53,7 @@ type FailureCount struct {
 	Deploy      failure.Failure `json:",omitzero"`
 	LastSuccess time.Time       `json:",omitzero"` // of a job
 	// LastOOM is the last kill for lack of memory.
-	LastOOM failure.Failure `json:",omitzero" level:"5"`
+	LastOOM failure.Failure `json:",omitzero"`
 }
 
 // StackSubject returns the Subject that counts the failed deploys of a stack.
@@ -78,7 +77,7 @@ func (c *FailureCount) Key() string { return c.Subject }
 func (c *FailureCount) meta() *swarm.Meta { return &c.Meta }
 
 func failureCountKind() kindSpec[*FailureCount] {
-	return kindSpec[*FailureCount]{level: LevelFailures, lowDisk: allowCreate}
+	return kindSpec[*FailureCount]{lowDisk: allowCreate}
 }
 
 // FailureCount returns the counts of a subject, or nil.

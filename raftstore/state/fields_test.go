@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"shoal/core/taskstate"
 	"shoal/internal/jsonfield"
-	"shoal/internal/taskstate"
 )
 
 // schemaLine describes a field by what determines its encoding.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/internal/parallel"
+	"shoal/raftstore/state/parallel"
 )
 
 // A snapshot comes in the order of Key. Objects that were put into each index as they

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 // Indexes that are filled at the end are those that grow with their table, and go on

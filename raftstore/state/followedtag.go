@@ -23,7 +23,7 @@ type FollowedTag struct {
 	// Tried is the last digest that was deployed automatically, at TriedAt. Each is tried once.
 	Tried   string    `json:",omitempty"`
 	TriedAt time.Time `json:",omitzero"`
-	// Snapshots are the volume operations that precede the update.
+	// Snapshots were set by 1.2.0 before an update, and have no effect.
 	Snapshots []string `json:",omitempty"`
 
 	// CheckFailure is why the registry has given no digest, and UpdateFailure why the update to Newest has not started.
@@ -54,7 +54,7 @@ func (t *FollowedTag) Key() string { return FollowedTagKey(t.Stack, t.Image, t.I
 func (t *FollowedTag) meta() *swarm.Meta { return &t.Meta }
 
 func followedTagKind() kindSpec[*FollowedTag] {
-	return kindSpec[*FollowedTag]{level: LevelImages, lowDisk: allowCreate}
+	return kindSpec[*FollowedTag]{lowDisk: allowCreate}
 }
 
 // FollowedTag returns the record with a key, or nil.

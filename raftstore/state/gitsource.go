@@ -11,12 +11,6 @@ import (
 // KindGitSource is the kind of GitSource.
 const KindGitSource Kind = "gitsource"
 
-// LevelGitSources is the feature level from which stacks can be deployed from Git.
-const LevelGitSources = 4
-
-// LevelGitUpdates is the feature level from which sources can be changed, and all their tasks use gitspec.Socket.
-const LevelGitUpdates = 5
-
 // GitSource keeps a stack at a branch. A task reads the repository, and deploys with the token of CredentialID.
 type GitSource struct {
 	swarm.Meta
@@ -34,9 +28,9 @@ type GitSource struct {
 	// Confirmed means that the cluster has accepted a commit. Until then, a failure removes the source.
 	Confirmed bool `json:",omitempty"`
 	// These are the fields of gitspec.Source.
-	Strict bool   `json:",omitempty" level:"5"`
-	DryRun bool   `json:",omitempty" level:"5"`
-	Plan   string `json:",omitempty" level:"5"`
+	Strict bool   `json:",omitempty"`
+	DryRun bool   `json:",omitempty"`
+	Plan   string `json:",omitempty"`
 }
 
 // Kind implements Object.
@@ -48,7 +42,7 @@ func (s *GitSource) Key() string { return s.Spec.Stack }
 func (s *GitSource) meta() *swarm.Meta { return &s.Meta }
 
 func gitSourceKind() kindSpec[*GitSource] {
-	return kindSpec[*GitSource]{level: LevelGitSources, lowDisk: refuseCreate}
+	return kindSpec[*GitSource]{lowDisk: refuseCreate}
 }
 
 // GitSource returns the source of a stack, or nil.

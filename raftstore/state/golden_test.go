@@ -15,7 +15,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -43,7 +43,7 @@ func fixture(t *testing.T, path string, write func() []byte) []byte {
 func goldenUpdates() [][]state.Change {
 	cluster := &state.Cluster{
 		Tokens:   state.Tokens{Worker: state.Token{Generation: 1, Hash: []byte{1}}, Manager: state.Token{Generation: 2, Hash: []byte{2}}},
-		RootCert: []byte("cert"), RootKey: []byte("key"), GossipKeys: [][]byte{{3, 4}}, FeatureLevel: 1,
+		RootCert: []byte("cert"), RootKey: []byte("key"), GossipKeys: [][]byte{{3, 4}}, FeatureLevel: state.Level,
 	}
 	cluster.ID, cluster.Spec.Name = "cluster1", "default"
 	node := statetest.Node("n1", statetest.Manager, statetest.Label("zone", "a"))

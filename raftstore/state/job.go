@@ -7,15 +7,14 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/converge"
 	"shoal/api/jobspec"
+	"shoal/core/converge"
 )
 
 // The kinds of Job and JobRun, and the feature level that introduced them.
 const (
 	KindJob    Kind = "job"
 	KindJobRun Kind = "jobrun"
-	LevelJobs       = 2
 )
 
 // Job is the progress of a job that has a policy or was run by hand. It is separate
@@ -35,7 +34,7 @@ type Job struct {
 	Last       jobspec.Status `json:",omitzero"`
 	LastNumber uint64         `json:",omitempty"`
 	// FailedRound is when all its predecessors had last run, but not all with success.
-	FailedRound time.Time `json:",omitzero" level:"5"`
+	FailedRound time.Time `json:",omitzero"`
 }
 
 // JobRun is one execution of a job. Its tasks have Number as their JobIteration.
@@ -53,7 +52,7 @@ type JobRun struct {
 	AtMostOnce bool `json:",omitempty"`
 	Status     jobspec.Status
 
-	SharedRetries bool `json:",omitempty" level:"3"`
+	SharedRetries bool `json:",omitempty"`
 }
 
 // Kind implements Object.
@@ -72,11 +71,11 @@ func (r *JobRun) Key() string { return r.ID }
 
 func (r *JobRun) meta() *swarm.Meta { return &r.Meta }
 
-func jobKind() kindSpec[*Job] { return kindSpec[*Job]{level: LevelJobs, lowDisk: allowCreate} }
+func jobKind() kindSpec[*Job] { return kindSpec[*Job]{lowDisk: allowCreate} }
 
 func jobRunKind() kindSpec[*JobRun] {
 	byNumber := func(a, b *JobRun) int { return cmp.Or(cmp.Compare(a.Number, b.Number), cmp.Compare(a.ID, b.ID)) }
-	return kindSpec[*JobRun]{level: LevelJobs, lowDisk: allowCreate, indexes: []index[*JobRun]{
+	return kindSpec[*JobRun]{lowDisk: allowCreate, indexes: []index[*JobRun]{
 		newIndex(func(r *JobRun) (string, bool) { return r.ServiceID, true }, byNumber),
 	}}
 }
@@ -103,7 +102,7 @@ func (v *View) JobRun(serviceID string, number uint64) *JobRun {
 // JobPolicy returns the setting of a job, else its label, else nil. Older versions
 // accepted any label, so an invalid one is ignored, as are all below LevelJobs.
 func (v *View) JobPolicy(s *Service) *jobspec.Policy {
-	if s.Job != nil || !converge.IsJob(&s.Spec) || !v.HasLevel(LevelJobs) {
+	if s.Job != nil || !converge.IsJob(&s.Spec) {
 		return s.Job
 	}
 	policy, _ := jobspec.OfLabels(s.Spec.Labels)

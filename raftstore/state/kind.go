@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+
+	"shoal/api"
 )
 
 // kindSpec is what the file of a kind declares about it.
 type kindSpec[T pointer] struct {
-	level   int            // required: the feature level that introduced the kind
+	level   int            // the feature level that introduces the kind; 0: api.OldestLevel has it
 	lowDisk lowDiskPolicy  // required
 	name    func(T) string // the name that users know; nil: the key
 	indexes []index[T]
@@ -48,14 +50,14 @@ func register[S any, T interface {
 	pointer
 }](spec kindSpec[T], field func(*tables) **table[T]) *kindInfo {
 	name := T(new(S)).Kind()
-	if spec.level == 0 || spec.lowDisk == 0 {
-		panic(fmt.Sprintf("kind %s must declare level and lowDisk", name))
+	if spec.lowDisk == 0 {
+		panic(fmt.Sprintf("kind %s must declare lowDisk", name))
 	}
 	if spec.name == nil {
 		spec.name = T.Key
 	}
 	return &kindInfo{
-		name: name, level: spec.level, lowDisk: spec.lowDisk,
+		name: name, level: max(spec.level, api.OldestLevel), lowDisk: spec.lowDisk,
 		gates:       sync.OnceValue(func() []gate { return gatesOf(reflect.TypeFor[S]()) }),
 		newObject:   func() Object { return T(new(S)) },
 		cloneObject: func(o Object) Object { c := *o.(T); return T(&c) },

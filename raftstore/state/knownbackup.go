@@ -11,9 +11,6 @@ import (
 // KindKnownBackup is the kind of KnownBackup.
 const KindKnownBackup Kind = "knownbackup"
 
-// LevelBackupSets is the feature level from which the volumes of a task are backed up together, and checks are stored.
-const LevelBackupSets = 4
-
 // KnownBackup is a backup that the cluster has created or checked. The repository cannot
 // hold the result, because restic changes the ID of a snapshot with its tags.
 type KnownBackup struct {
@@ -31,7 +28,7 @@ func (b *KnownBackup) Key() string { return b.Backup.ID }
 func (b *KnownBackup) meta() *swarm.Meta { return &b.Meta }
 
 func knownBackupKind() kindSpec[*KnownBackup] {
-	return kindSpec[*KnownBackup]{level: LevelBackupSets, lowDisk: allowCreate}
+	return kindSpec[*KnownBackup]{lowDisk: allowCreate}
 }
 
 // KnownBackup returns the record of the backup with this ID, or nil.

@@ -18,9 +18,6 @@ import (
 // and is written only while Cluster.FeatureLevel is as high; see Change.Needs.
 const Level = api.FeatureLevel
 
-// LevelCapabilities is the feature level from which Node.Capabilities are stored.
-const LevelCapabilities = 2
-
 // ErrNewer says that a later version of shoal has written this. It is never
 // skipped: a replica without it would differ from the others.
 var ErrNewer = errors.New("written by a newer version of shoal")
@@ -53,7 +50,7 @@ type gate struct {
 	level int
 }
 
-// gatesOf finds the fields of t, at any depth, that have a tag such as level:"2".
+// gatesOf finds the fields of t, at any depth, that have a tag such as level:"6".
 func gatesOf(t reflect.Type) (gates []gate) {
 	for _, f := range jsonfield.List(t) {
 		switch tag := f.Tag.Get("level"); tag {
@@ -62,8 +59,8 @@ func gatesOf(t reflect.Type) (gates []gate) {
 			gates = append(gates, gate{&f, Level + 1})
 		default:
 			level, err := strconv.Atoi(tag)
-			if err != nil || level < 2 || level > Level {
-				panic(fmt.Sprintf("%s.%s: level tag %q is not between 2 and state.Level", t, f.Path, tag))
+			if err != nil || level <= api.OldestLevel || level > Level {
+				panic(fmt.Sprintf("%s.%s: level tag %q must be above api.OldestLevel, and at most state.Level", t, f.Path, tag))
 			}
 			gates = append(gates, gate{&f, level})
 		}
@@ -115,16 +112,22 @@ func read(changes []Change, level int) error {
 	return nil
 }
 
+// errNotMigrated rejects a write to the state of an older release. Its leader raises the level first.
+var errNotMigrated = errdefs.ErrUnavailable.WithMessage("the cluster state is being upgraded; try again")
+
 // written checks that the cluster is far enough for the changes: managers that
 // do not understand them may be there.
 func written(v *View, changes []Change) error {
-	level := 1
+	level := api.OldestLevel
 	if c := v.Cluster(); c != nil {
-		level = c.CurrentLevel()
+		level = cmp.Or(c.FeatureLevel, level)
 	}
 	for _, c := range changes {
 		if cluster, ok := c.put.(*Cluster); ok {
-			level = cluster.CurrentLevel() // the update that sets the level may already use it
+			level = cmp.Or(cluster.FeatureLevel, api.OldestLevel) // the update that sets the level may already use it
+		}
+		if level < api.OldestLevel {
+			return errNotMigrated
 		}
 		if need, field := c.needs(level); need > level {
 			return &LevelError{Kind: c.kind, Name: c.Name(v), Field: field, Required: need, Current: level}

@@ -22,9 +22,9 @@ type Network struct {
 	MTU       int    `json:",omitempty"` // as the user asked; 0: each node's default
 	// NodeLocal means that each node has its own instance of the network, with a
 	// driver such as macvlan. It has no VNI and no Pools.
-	NodeLocal bool `json:",omitempty" level:"2"`
+	NodeLocal bool `json:",omitempty"`
 	// LocalPools are the subnets of a NodeLocal network, which each engine manages.
-	LocalPools []network.IPAMConfig `json:",omitempty" level:"2"`
+	LocalPools []network.IPAMConfig `json:",omitempty"`
 }
 
 // Kind implements Object.
@@ -45,7 +45,6 @@ const (
 
 func networkKind() kindSpec[*Network] {
 	return kindSpec[*Network]{
-		level:   1,
 		lowDisk: refuseCreate,
 		name:    func(n *Network) string { return n.Spec.Name },
 		indexes: []index[*Network]{

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -68,7 +68,7 @@ func attached() *state.Attachment {
 func goldenNetworks() [][]state.Change {
 	cluster := &state.Cluster{
 		MeshPool: netip.MustParsePrefix("172.28.0.0/14"), OverlayKeys: [][]byte{{5, 6}, {7, 8}},
-		OverlayKeyAt: time.Unix(1_699_999_000, 0).UTC(), FeatureLevel: 1,
+		OverlayKeyAt: time.Unix(1_699_999_000, 0).UTC(), FeatureLevel: state.Level,
 	}
 	cluster.ID, cluster.Spec.Name = "cluster1", "default"
 	node := statetest.Node("n1")

@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/schedspec"
-	"shoal/internal/constraint"
+	"shoal/internal/text/constraint"
 )
 
 // KindNode is the kind of Node.
@@ -25,11 +25,11 @@ type Node struct {
 	Boot       string `json:",omitempty"` // drawn by each start of its daemon
 	// DataPathAddr is the node's address for VXLAN and WireGuard traffic. If it is
 	// zero, the host of Addr is used.
-	DataPathAddr netip.Addr `json:",omitzero" level:"2"`
+	DataPathAddr netip.Addr `json:",omitzero"`
 	// OtherAddrs are further addresses at which its tunnel may be reached: the source of its session, and those of its interfaces.
-	OtherAddrs []netip.Addr `json:",omitempty" level:"4"`
+	OtherAddrs []netip.Addr `json:",omitempty"`
 	// ViaTunnel means that other nodes cannot connect to Addr, as the manager found when it joined.
-	ViaTunnel bool `json:",omitempty" level:"4"`
+	ViaTunnel bool `json:",omitempty"`
 	// BootedAt is when that start was first heard of: what the state says of the
 	// node's tasks may be from before it.
 	BootedAt time.Time `json:",omitzero"`
@@ -52,29 +52,26 @@ type Node struct {
 	// consensus. Empty in states older than this field: see CurrentRole.
 	Role swarm.NodeRole `json:",omitempty"`
 	// Capabilities are those that the worker last reported; see assignment.Capabilities.
-	Capabilities []string `json:",omitempty" level:"2"`
+	Capabilities []string `json:",omitempty"`
 	// Taints are not part of Spec, which Docker's clients replace as a whole.
-	Taints []schedspec.Taint `json:",omitempty" level:"2"`
+	Taints []schedspec.Taint `json:",omitempty"`
 	// StaleAfter is the last index whose network state an unreachable node is known to
 	// have applied. It is cleared when the node has returned and applied a later one.
-	StaleAfter uint64 `json:",omitempty" level:"3"`
+	StaleAfter uint64 `json:",omitempty"`
 	// Restarting means that the daemon of Boot has announced its restart.
-	Restarting bool `json:",omitempty" level:"3"`
+	Restarting bool `json:",omitempty"`
 	// Maintenance is set during a drain that spares the tasks that cannot run elsewhere.
 	// It is the availability that the node had before.
-	Maintenance swarm.NodeAvailability `json:",omitempty" level:"3"`
+	Maintenance swarm.NodeAvailability `json:",omitempty"`
 	// Left means that the node is down because it has left the cluster.
-	Left bool `json:",omitempty" level:"4"`
+	Left bool `json:",omitempty"`
 	// DownAfter overrides the cluster's setting unless it is 0. Read it through View.DownAfter.
-	DownAfter time.Duration `json:",omitempty" level:"4"`
+	DownAfter time.Duration `json:",omitempty"`
 	// Reachable says whether the heartbeats of a ready node arrive. Read it through Connection.
-	Reachable *bool `json:",omitempty" level:"5"`
+	Reachable *bool `json:",omitempty"`
 	// AwaitsTasks means that the node has not reported its tasks since the cluster was restored.
-	AwaitsTasks bool `json:",omitempty" level:"5"`
+	AwaitsTasks bool `json:",omitempty"`
 }
-
-// LevelAdoption is the feature level from which a restored cluster adopts the tasks that its nodes run.
-const LevelAdoption = 5
 
 // Connection is what the leader knows of a node's daemon.
 type Connection int
@@ -114,9 +111,6 @@ func (n *Node) Connected() bool { return n.Connection() == NodeConnected }
 // InContact is Connected, but also accepts the short restart of a daemon.
 func (n *Node) InContact() bool { return n.Connection() >= NodeRestarting }
 
-// LevelNamesakes is the feature level from which Node.Left and NodeStorage.Namesakes are stored.
-const LevelNamesakes = 4
-
 // Kind implements Object.
 func (*Node) Kind() Kind { return KindNode }
 
@@ -132,7 +126,6 @@ const (
 
 func nodeKind() kindSpec[*Node] {
 	return kindSpec[*Node]{
-		level:   1,
 		lowDisk: allowCreate,
 		name:    func(n *Node) string { return n.Description.Hostname },
 		indexes: []index[*Node]{

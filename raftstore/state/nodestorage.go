@@ -25,18 +25,15 @@ type NodeStorage struct {
 	// and a report always has the default path; see AwaitedNodes.
 	Allocatable map[string]int64 `json:",omitempty"`
 	// Capacity is the size of the file system, by class path.
-	Capacity map[string]int64 `json:",omitempty" level:"3"`
+	Capacity map[string]int64 `json:",omitempty"`
 	// Full lists the class paths with less than half of their margin free, sorted.
-	Full []string `json:",omitempty" level:"3"`
+	Full []string `json:",omitempty"`
 	// Namesakes are the IDs of the nodes with the same hostname that responded after this one had
 	// joined. They are other machines, so this node can have only an outdated copy of their data.
-	Namesakes []string `json:",omitempty" level:"4"`
+	Namesakes []string `json:",omitempty"`
 	// Plugins are the CSI drivers, by name.
-	Plugins map[string]volumespec.PluginStatus `json:",omitempty" level:"4"`
+	Plugins map[string]volumespec.PluginStatus `json:",omitempty"`
 }
-
-// LevelCapacity is the feature level from which NodeStorage has Capacity and Full.
-const LevelCapacity = 3
 
 // Kind implements Object.
 func (*NodeStorage) Kind() Kind { return KindNodeStorage }
@@ -48,7 +45,7 @@ func (s *NodeStorage) meta() *swarm.Meta { return &s.Meta }
 
 func nodeStorageKind() kindSpec[*NodeStorage] {
 	return kindSpec[*NodeStorage]{
-		level: LevelVolumes, lowDisk: allowCreate,
+		lowDisk: allowCreate,
 		indexes: []index[*NodeStorage]{newIndex(func(s *NodeStorage) (string, bool) { return "", len(s.Allocatable) == 0 }, nil)},
 	}
 }
@@ -101,11 +98,6 @@ func (v *View) UnreservedSpace(nodeID, path string) (int64, bool) {
 // Reserves reports whether the volume's size counts against the space of its node.
 func (p *PersistentVolume) Reserves() bool {
 	return p.Live() && p.Location.Driver.Local() && !p.Location.External
-}
-
-// TracksVolumes reports whether the cluster's feature level allows volume records.
-func (v *View) TracksVolumes() bool {
-	return v.HasLevel(LevelVolumes)
 }
 
 // AllNodeStorage yields what all nodes last reported.

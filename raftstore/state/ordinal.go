@@ -3,7 +3,7 @@ package state
 import (
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 // HasIdentity reports whether the tasks of a revision have stable identities.

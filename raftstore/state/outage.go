@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"shoal/api/schedspec"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 const (

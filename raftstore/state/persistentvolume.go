@@ -2,7 +2,9 @@ package state
 
 import (
 	"iter"
+	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/mount"
@@ -13,15 +15,6 @@ import (
 
 // KindPersistentVolume is the kind of PersistentVolume.
 const KindPersistentVolume Kind = "persistentvolume"
-
-// LevelVolumes is the feature level from which volumes are tracked.
-const LevelVolumes = 2
-
-// LevelChosenEpoch is the feature level from which PersistentVolume.ChosenEpoch is stored.
-const LevelChosenEpoch = 3
-
-// LevelVolumeReason is the feature level from which PersistentVolume.Reason is stored.
-const LevelVolumeReason = 3
 
 // PersistentVolume records where data is. It outlives tasks, services and stacks. Plain
 // volumes with one name may exist on several nodes, and each has its own record.
@@ -57,29 +50,44 @@ type PersistentVolume struct {
 	// are stopped and no new ones are placed.
 	Operation string `json:",omitempty"`
 	Held      bool   `json:",omitempty"`
+	// History is nil until a service writes to the volume.
+	History *DataHistory `json:",omitempty" level:"6"`
 	// Ordinal means that Replica is the slot number minus one.
-	Ordinal bool `json:",omitempty" level:"2"`
+	Ordinal bool `json:",omitempty"`
 	// ChosenEpoch is the recovery epoch in which a user chose this data. In that epoch, the
 	// volume does not wait for View.AwaitedNodes.
-	ChosenEpoch uint64 `json:",omitempty" level:"3"`
-	// Reason classifies Message. Read it with binding.ReasonOf, because older records lack it.
-	Reason VolumeReason `json:",omitempty" level:"3"`
+	ChosenEpoch uint64 `json:",omitempty"`
+	// Reason classifies Message.
+	Reason VolumeReason `json:",omitempty"`
 
 	// Lease may be outdated: read it with View.LeaseOf.
-	Lease *VolumeLease `json:",omitempty" level:"3"`
+	Lease *VolumeLease `json:",omitempty"`
 	// FailoverProblem is why the volume would not fail over. Read it with View.FailoverProblem.
-	FailoverProblem string                     `json:",omitempty" level:"3"`
-	LastFailover    *volumespec.FailoverRecord `json:",omitempty" level:"3"`
-	Backups         BackupRecord               `json:",omitzero" level:"3"`
+	FailoverProblem string                     `json:",omitempty"`
+	LastFailover    *volumespec.FailoverRecord `json:",omitempty"`
+	Backups         BackupRecord               `json:",omitzero"`
 
 	// FailoverFix is what ends FailoverProblem, if that does not say so.
-	FailoverFix string `json:",omitempty" level:"4"`
+	FailoverFix string `json:",omitempty"`
 	// DrainedLocation is the ID of the location whose node was drained while it was reachable.
 	// Only a standby copy that has all of its writes may replace it automatically.
-	DrainedLocation string      `json:",omitempty" level:"4"`
-	LongPauses      *LongPauses `json:",omitempty" level:"4"`
+	DrainedLocation string      `json:",omitempty"`
+	LongPauses      *LongPauses `json:",omitempty"`
 	// Fence may be outdated: read it with View.FenceOf.
-	Fence *VolumeFence `json:",omitempty" level:"4"`
+	Fence *VolumeFence `json:",omitempty"`
+
+	// Target is the container path at which its slots have had it as an anonymous volume.
+	Target string `json:",omitempty" level:"6"`
+	// HostPath is the source of the bind mounts that use it, also after the data has moved from there.
+	HostPath string `json:",omitempty" level:"6"`
+	// Unchanged means that no task has written to that directory since it got its record.
+	Unchanged bool `json:",omitempty" level:"6"`
+	// PrivateTo are the names of the services whose image expects to have the files to itself, sorted.
+	PrivateTo []string `json:",omitempty" level:"6"`
+	// Database names the kind of database that one of those is.
+	Database string `json:",omitempty" level:"6"`
+	// ChecksReplicas is false while all its slots are from a release that let the replicas of any image share it.
+	ChecksReplicas bool `json:",omitempty" level:"6"`
 }
 
 // LongPauses describes the scheduled copies of a volume since the last one that paused its writers only briefly.
@@ -97,7 +105,6 @@ const (
 	VolumeMissing  VolumeReason = "missing"   // its node has no data
 	VolumeReplaced VolumeReason = "replaced"  // its node has other data under its name
 	VolumeSetAside VolumeReason = "set-aside" // its data was set aside after the cluster's backup
-	VolumeOther    VolumeReason = "other"     // any other message; not stored
 )
 
 // SetPhase changes the phase and the message, and clears the reason of the previous message.
@@ -111,8 +118,13 @@ type TaskVolume struct {
 	VolumeID   string
 	LocationID string // the task is replaced when the volume has another
 	ReadOnly   bool   `json:",omitempty"`
-	Exclusive  bool   `json:",omitempty"`           // see assignment.Volume
-	Leased     bool   `json:",omitempty" level:"3"` // see assignment.Volume
+	Exclusive  bool   `json:",omitempty"` // see assignment.Volume
+	Leased     bool   `json:",omitempty"` // see assignment.Volume
+
+	// See assignment.Volume for these.
+	Target         string `json:",omitempty" level:"6"`
+	Private        bool   `json:",omitempty" level:"6"`
+	ChecksReplicas bool   `json:",omitempty" level:"6"`
 }
 
 // Kind implements Object.
@@ -134,11 +146,12 @@ const (
 	volumeBySlot
 	volumeAvailable
 	volumeByDisk
+	volumeByAnonymousSlot
+	volumeByAnonymousService
 )
 
 func persistentVolumeKind() kindSpec[*PersistentVolume] {
 	return kindSpec[*PersistentVolume]{
-		level:   LevelVolumes,
 		lowDisk: allowCreate,
 		name:    func(p *PersistentVolume) string { return p.Name },
 		indexes: []index[*PersistentVolume]{
@@ -153,8 +166,39 @@ func persistentVolumeKind() kindSpec[*PersistentVolume] {
 			}),
 			newIndex(func(p *PersistentVolume) (string, bool) { return p.Class, p.Available && p.Live() }, nil),
 			newIndex(func(p *PersistentVolume) (string, bool) { return p.Location.ID, p.Location.Traits().Attachable }, nil),
+			newMultiIndex(anonymousSlots),
+			newMultiIndex(anonymousServices),
 		},
 	}
+}
+
+func anonymousSlots(p *PersistentVolume, yield func(string)) {
+	if p.Target == "" || !p.Live() {
+		return
+	}
+	for _, slot := range p.Slots {
+		yield(slot)
+	}
+}
+
+func anonymousServices(p *PersistentVolume, yield func(string)) {
+	var seen []string
+	anonymousSlots(p, func(slot string) {
+		if service := strings.TrimSuffix(slot, path.Ext(slot)); !slices.Contains(seen, service) {
+			seen = append(seen, service)
+			yield(service)
+		}
+	})
+}
+
+// AnonymousVolumesOfSlot yields the live volumes with a Target that SERVICE.SLOT is bound to.
+func (v *View) AnonymousVolumesOfSlot(slot string) iter.Seq[*PersistentVolume] {
+	return indexEqual(v.tables.persistentVolumes.indexes[volumeByAnonymousSlot], slot)
+}
+
+// AnonymousVolumesOfService yields the live volumes with a Target that any slot of the named service is bound to.
+func (v *View) AnonymousVolumesOfService(name string) iter.Seq[*PersistentVolume] {
+	return indexEqual(v.tables.persistentVolumes.indexes[volumeByAnonymousService], name)
 }
 
 // PersistentVolume returns the volume with this ID, or nil.

@@ -11,9 +11,6 @@ import (
 // KindProblem is the kind of Problem.
 const KindProblem Kind = "problem"
 
-// LevelProblems is the feature level from which problems are stored.
-const LevelProblems = 4
-
 // Problem is a problem that has not ended. It is stored so that it outlasts a leader, and every manager can list it.
 type Problem struct {
 	swarm.Meta
@@ -29,7 +26,7 @@ func (p *Problem) Key() string { return p.Problem.ID }
 func (p *Problem) meta() *swarm.Meta { return &p.Meta }
 
 func problemKind() kindSpec[*Problem] {
-	return kindSpec[*Problem]{level: LevelProblems, lowDisk: allowCreate}
+	return kindSpec[*Problem]{lowDisk: allowCreate}
 }
 
 // Problems yields all problems by ID.

@@ -15,9 +15,6 @@ const (
 	KindUsedIDToken Kind = "usedidtoken"
 )
 
-// LevelProviders is the feature level from which users can log in with OpenID Connect.
-const LevelProviders = 4
-
 // Provider is an OpenID Connect issuer with the rules for its users.
 type Provider struct {
 	swarm.Meta
@@ -51,11 +48,11 @@ func (t *UsedIDToken) Key() string { return t.Digest }
 func (t *UsedIDToken) meta() *swarm.Meta { return &t.Meta }
 
 func providerKind() kindSpec[*Provider] {
-	return kindSpec[*Provider]{level: LevelProviders, lowDisk: refuseCreate}
+	return kindSpec[*Provider]{lowDisk: refuseCreate}
 }
 
 func usedIDTokenKind() kindSpec[*UsedIDToken] {
-	return kindSpec[*UsedIDToken]{level: LevelProviders, lowDisk: allowCreate}
+	return kindSpec[*UsedIDToken]{lowDisk: allowCreate}
 }
 
 // Provider returns the provider with this name, or nil.

@@ -15,9 +15,6 @@ import (
 // KindQuota is the kind of Quota.
 const KindQuota Kind = "quota"
 
-// LevelQuotas is the feature level from which quotas are stored.
-const LevelQuotas = 4
-
 // Quota limits what stacks may request. Its usage is not stored, but computed from a view.
 type Quota struct {
 	swarm.Meta
@@ -32,7 +29,7 @@ func (q *Quota) Key() string { return q.Spec.Name }
 
 func (q *Quota) meta() *swarm.Meta { return &q.Meta }
 
-func quotaKind() kindSpec[*Quota] { return kindSpec[*Quota]{level: LevelQuotas, lowDisk: refuseCreate} }
+func quotaKind() kindSpec[*Quota] { return kindSpec[*Quota]{lowDisk: refuseCreate} }
 
 // Quota returns the quota with this name, or nil.
 func (v *View) Quota(name string) *Quota { return tableGet(v.tables.quotas, name) }

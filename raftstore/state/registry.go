@@ -51,6 +51,7 @@ type tables struct {
 	backupRepositories *table[*BackupRepository]
 	knownBackups       *table[*KnownBackup]
 	failures           *table[*Failure]
+	keptInputs         *table[*KeptInputs]
 	verdicts           *table[*Verdict]
 	reservations       *table[*Reservation]
 	failureCounts      *table[*FailureCount]
@@ -114,4 +115,5 @@ var kinds = []*kindInfo{
 	register(endedProblemKind(), func(t *tables) **table[*EndedProblem] { return &t.endedProblems }),
 	register(registryLoginKind(), func(t *tables) **table[*RegistryLogin] { return &t.registryLogins }),
 	register(followedTagKind(), func(t *tables) **table[*FollowedTag] { return &t.followedTags }),
+	register(keptInputsKind(), func(t *tables) **table[*KeptInputs] { return &t.keptInputs }),
 }

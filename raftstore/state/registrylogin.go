@@ -11,9 +11,6 @@ import (
 // KindRegistryLogin is the kind of RegistryLogin.
 const KindRegistryLogin Kind = "registrylogin"
 
-// LevelImages is the feature level of registry logins and of builds on nodes.
-const LevelImages = 5
-
 // RegistryLogin has the cluster's credentials for one registry.
 type RegistryLogin struct {
 	swarm.Meta
@@ -31,7 +28,7 @@ func (l *RegistryLogin) Key() string { return l.Spec.Registry }
 func (l *RegistryLogin) meta() *swarm.Meta { return &l.Meta }
 
 func registryLoginKind() kindSpec[*RegistryLogin] {
-	return kindSpec[*RegistryLogin]{level: LevelImages, lowDisk: refuseCreate}
+	return kindSpec[*RegistryLogin]{lowDisk: refuseCreate}
 }
 
 // RegistryLogin returns the login for a registry, or nil.

@@ -12,7 +12,6 @@ import (
 const (
 	KindRelease        Kind = "release"
 	KindReleaseContent Kind = "releasecontent"
-	LevelReleases           = 2
 )
 
 // Release is an installed chart. Its objects form the stack of the same name.
@@ -25,14 +24,15 @@ type Release struct {
 	OwnsStack   bool `json:",omitempty"`
 	KeepHistory bool `json:",omitempty"`
 	HistoryMax  int  `json:",omitempty"`
-	// DataRestored means that a volume has been restored since revision Applied was deployed.
+	// DataRestored is stored by 1.2.0, and not read.
 	DataRestored bool `json:",omitempty"`
 	// These fields belong to the operation.
 	Atomic, NoHooks, Cancelled bool `json:",omitempty"`
-	RerunJobs                  bool `json:",omitempty" level:"3"`
+	RerunJobs                  bool `json:",omitempty"`
+	WithData                   bool `json:",omitempty" level:"6"`
 
 	// HookRuns outlast their operations. See [appspec.Details].
-	HookRuns []appspec.Step `json:",omitempty" level:"3"`
+	HookRuns []appspec.Step `json:",omitempty"`
 }
 
 // ReleaseContent is the rendered chart of one revision. It never changes, and is secret.
@@ -60,11 +60,11 @@ func (c *ReleaseContent) Key() string { return RevisionKey(c.Release, c.Number) 
 func (c *ReleaseContent) meta() *swarm.Meta { return &c.Meta }
 
 func releaseKind() kindSpec[*Release] {
-	return kindSpec[*Release]{level: LevelReleases, lowDisk: refuseCreate}
+	return kindSpec[*Release]{lowDisk: refuseCreate}
 }
 
 func releaseContentKind() kindSpec[*ReleaseContent] {
-	return kindSpec[*ReleaseContent]{level: LevelReleases, lowDisk: allowCreate}
+	return kindSpec[*ReleaseContent]{lowDisk: allowCreate}
 }
 
 // Release returns the release with this name, or nil.

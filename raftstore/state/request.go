@@ -34,7 +34,6 @@ const (
 
 func requestKind() kindSpec[*Request] {
 	return kindSpec[*Request]{
-		level:   1,
 		lowDisk: allowCreate,
 		indexes: []index[*Request]{
 			newIndex(func(*Request) (string, bool) { return "", true }, func(a, b *Request) int {

@@ -9,9 +9,6 @@ import (
 // KindReservation is the kind of Reservation.
 const KindReservation Kind = "reservation"
 
-// LevelReferences is the feature level of Reservation and Service.AuthPorts.
-const LevelReferences = 5
-
 // Reservation keeps a name that a setting refers to for the stack that has last had an object of that name.
 type Reservation struct {
 	Name string // KIND/NAME
@@ -36,7 +33,7 @@ func (r *Reservation) Key() string { return r.Name }
 func (r *Reservation) meta() *swarm.Meta { return &r.Meta }
 
 func reservationKind() kindSpec[*Reservation] {
-	return kindSpec[*Reservation]{level: LevelReferences, lowDisk: allowCreate}
+	return kindSpec[*Reservation]{lowDisk: allowCreate}
 }
 
 // Reservation returns the reservation with this key, or nil.

@@ -28,9 +28,9 @@ type Revision struct {
 	// Run is what Spec cannot say of the containers; nil: nothing.
 	Run *runspec.Spec `json:",omitempty"`
 	// Routing is recorded when the next revision follows. If it is nil, a rollback keeps Service.Routes.
-	Routing *RevisionRouting `json:",omitempty" level:"4"`
+	Routing *RevisionRouting `json:",omitempty"`
 	// Defaults come from quotas. They are outside Spec, so that they replace no task. See Effective.
-	Defaults quotaspec.Defaults `json:",omitzero" level:"4"`
+	Defaults quotaspec.Defaults `json:",omitzero"`
 }
 
 // RevisionRouting is the last value of Service.Routes and Service.RouteOptions under a revision. Its labels have the other routes.
@@ -59,7 +59,6 @@ const (
 
 func revisionKind() kindSpec[*Revision] {
 	return kindSpec[*Revision]{
-		level:   1,
 		lowDisk: allowCreate,
 		indexes: []index[*Revision]{
 			newMultiIndex(func(r *Revision, yield func(string)) { valueKeys(&r.Spec, yield) }),

@@ -8,18 +8,15 @@ import (
 
 	"shoal/api/rollout"
 	"shoal/api/stackspec"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
-
-// LevelRollouts is the feature level of canary and blue-green updates.
-const LevelRollouts = 3
 
 // UpdateStrategy returns the setting, or else the strategy in valid labels.
 func (v *View) UpdateStrategy(s *Service) (strategy rollout.Strategy) {
 	if s.Strategy != nil {
 		return *s.Strategy
 	}
-	if s.OneOff == nil && v.HasLevel(LevelRollouts) {
+	if s.OneOff == nil {
 		strategy, _ = rollout.FromLabels(s.Spec.Labels) // an earlier release may have accepted them
 	}
 	return strategy

@@ -7,18 +7,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/ingress"
-	"shoal/internal/constraint"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
+	"shoal/internal/text/constraint"
 )
-
-// LevelRoutes is the feature level of routes and their certificates.
-const LevelRoutes = 3
-
-// LevelRouteHistory is the feature level of Revision.Routing, Service.PreviousRoutes and Service.RouteGeneration.
-const LevelRouteHistory = 4
-
-// LevelExtendedRoutes is the feature level of ingress.Route.Extended, and of the settings that came with those options.
-const LevelExtendedRoutes = 4
 
 // Routing returns what a revision records of the routes of s.
 func (s *Service) Routing() *RevisionRouting {

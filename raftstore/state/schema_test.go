@@ -20,12 +20,13 @@ import (
 
 // releasedSchemas has the SHA-256 of testdata/schema/levelN.txt for each released
 // level. Those files are never regenerated. Level 1 was listed from commit 14f17c6,
-// level 2 from da7a03c, level 3 from d4eb018, and level 4 from 927f90a.
+// level 2 from da7a03c, level 3 from d4eb018, level 4 from 927f90a, and level 5 from 7bf6328.
 var releasedSchemas = map[int]string{
 	1: "838e18abd7b09b72722dfeaa3d4d23ab77e47b037827d66fac090adb6c6c36b7",
 	2: "6d30f52dd7e3b2984bca579bf4a6cb5dc5135a4e685768cd3b7e066ed7309ea1",
 	3: "be1d19a0cb6ecc12658fd2feedb616909bca17b44bd4f4ce38992eb4ba8d7a83",
 	4: "f127ec173e5f431f4bbb6e5ad3e44a4a43697f65af9f1a4a7cbe7d9d7490704c",
+	5: "125e761de31aa726e2087269ed48dbd94692d2c76f441b7a73b5aa6e27ee2a2b",
 }
 
 func fieldsOf(k *kindInfo) []jsonfield.Field { return jsonfield.List(reflect.TypeOf(k.newObject())) }
@@ -46,9 +47,27 @@ func measuredLevel(k *kindInfo, f jsonfield.Field) int {
 	return Put(o).Needs()
 }
 
-// TestSchema compares every stored JSON path, its type and its position with the
-// list for the feature level that Change.Needs enforces for it.
+// releasedLevels returns the level of each field of a release, by its kind and path.
+func releasedLevels(t *testing.T) map[string]int {
+	t.Helper()
+	levels := map[string]int{}
+	for level := range releasedSchemas {
+		text, err := os.ReadFile(fmt.Sprintf("testdata/schema/level%d.txt", level))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(text)) {
+			words := strings.Fields(line)
+			levels[words[0]+" "+words[1]] = level
+		}
+	}
+	return levels
+}
+
+// TestSchema compares every stored JSON path, its type and its position with the list for its feature level:
+// the one that has released it, or else the one that Change.Needs enforces.
 func TestSchema(t *testing.T) {
+	released := releasedLevels(t)
 	lines := map[int][]string{}
 	for _, k := range kinds {
 		levels := map[string]int{"": k.level}
@@ -64,15 +83,18 @@ func TestSchema(t *testing.T) {
 				t.Errorf("%s %s collides with a field of an embedded struct", k.name, f.Path)
 			}
 			levels[f.Path] = level
+			if first, isReleased := released[string(k.name)+" "+f.Path]; isReleased && level == api.OldestLevel {
+				level = first
+			}
 			lines[level] = append(lines[level], schemaLine(k.name, f))
 		}
 	}
 	for level := 1; level <= Level; level++ {
 		path, got := fmt.Sprintf("testdata/schema/level%d.txt", level), strings.Join(lines[level], "\n")+"\n"
-		sum, released := releasedSchemas[level]
+		sum, isReleased := releasedSchemas[level]
 		advice := "run make golden"
-		if released {
-			advice = `this level is released; give new fields a tag such as level:"5" with an unreleased level, and keep the old ones unchanged`
+		if isReleased {
+			advice = `this level is released; give new fields a tag such as level:"6" with an unreleased level, and keep the old ones unchanged`
 		} else if os.Getenv("UPDATE_GOLDEN") != "" {
 			if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
 				t.Fatal(err)
@@ -82,7 +104,7 @@ func TestSchema(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if (released || level < Level) && fmt.Sprintf("%x", sha256.Sum256(want)) != sum {
+		if (isReleased || level < Level) && fmt.Sprintf("%x", sha256.Sum256(want)) != sum {
 			t.Errorf("%s does not match its checksum in releasedSchemas", path)
 		}
 		if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(got, "\n")); diff != "" {
@@ -149,7 +171,7 @@ func TestSnapshotKeepsEveryKind(t *testing.T) {
 
 func TestEmptyDependsOnIsNotStored(t *testing.T) {
 	r := &StackRevision{Stack: "shop"}
-	r.Spec.Services = []api.ServiceSpec{{Settings: api.Settings{DependsOn: []api.Dependency{}}}}
+	r.Spec.Services = []api.ServiceSpec{{DependsOn: []api.Dependency{}}}
 	text, err := json.Marshal(Stamp(newView(newTables(), 0, nil), []Change{Put(r)}, 1, time.Time{}))
 	if err != nil || bytes.Contains(text, []byte("DependsOn")) {
 		t.Errorf("stored %s, %v", text, err)

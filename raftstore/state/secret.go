@@ -12,9 +12,6 @@ import (
 // KindSecret is the kind of Secret.
 const KindSecret Kind = "secret"
 
-// LevelGeneratedSecrets is the feature level from which managers generate the values of secrets.
-const LevelGeneratedSecrets = 5
-
 // generatedByStack is the position of an index, after valueByStack.
 const generatedByStack = valueByStack + 1
 
@@ -24,6 +21,8 @@ type Secret struct {
 	swarm.Secret
 	// Number counts the versions of a name; 0 is the first one, too.
 	Number uint64 `json:",omitempty"`
+	// Replaced is set on a version from "shoal secret set". It has the digests of the values that the name had before.
+	Replaced []string `json:",omitempty" level:"6"`
 }
 
 // Kind implements Object.
@@ -36,7 +35,6 @@ func (s *Secret) meta() *swarm.Meta { return &s.Meta }
 
 func secretKind() kindSpec[*Secret] {
 	return kindSpec[*Secret]{
-		level:   1,
 		lowDisk: refuseCreate,
 		name:    func(s *Secret) string { return s.Spec.Name },
 		indexes: []index[*Secret]{

@@ -16,14 +16,12 @@ import (
 	"shoal/api/rollout"
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
-	"shoal/internal/constraint"
+	"shoal/api/stackspec"
+	"shoal/internal/text/constraint"
 )
 
 // KindService is the kind of Service.
 const KindService Kind = "service"
-
-// LevelFailedTask is the feature level of Service.UpdateFailedTask.
-const LevelFailedTask = 4
 
 // Service is what the user asked for. Spec is that of Revision, except for the
 // replica count under an autoscaling policy.
@@ -45,53 +43,59 @@ type Service struct {
 	// this one starts, sorted by name; it stays in updates and rollbacks.
 	DependsOn []api.Dependency `json:",omitempty"`
 	// Autoscale is the setting only. AutoscalePolicy also reads the label.
-	Autoscale *autoscale.Policy `json:",omitempty" level:"2"`
-	Scaling   ScalingOverride   `json:",omitzero" level:"2"`
+	Autoscale *autoscale.Policy `json:",omitempty"`
+	Scaling   ScalingOverride   `json:",omitzero"`
 	// Job is the setting; View.JobPolicy also reads the label.
-	Job *jobspec.Policy `json:",omitempty" level:"2"`
+	Job *jobspec.Policy `json:",omitempty"`
 	// StaticAddrs are reserved for the service's task, also while it has none.
-	StaticAddrs []netip.Addr `json:",omitempty" level:"2"`
+	StaticAddrs []netip.Addr `json:",omitempty"`
 	// Endpoints and Scheduling are settings.
-	Endpoints  []api.Endpoint    `json:",omitempty" level:"2"`
-	Scheduling *schedspec.Policy `json:",omitempty" level:"2"`
+	Endpoints  []api.Endpoint    `json:",omitempty"`
+	Scheduling *schedspec.Policy `json:",omitempty"`
 	// PartitionRevision is the revision of new ordinals below the partition; 0: the current one.
-	PartitionRevision uint64 `json:",omitempty" level:"2"`
+	PartitionRevision uint64 `json:",omitempty"`
 	// OneOff is set on the temporary job of "shoal run". It has the label of a stack, but is no part of it.
-	OneOff *OneOff `json:",omitempty" level:"3"`
+	OneOff *OneOff `json:",omitempty"`
 	// CompletedRevision is the last earlier revision whose rolling update completed.
-	CompletedRevision uint64 `json:",omitempty" level:"3"`
+	CompletedRevision uint64 `json:",omitempty"`
 	// NetworkPolicy is a setting.
-	NetworkPolicy *netpolicy.Policy `json:",omitempty" level:"3"`
+	NetworkPolicy *netpolicy.Policy `json:",omitempty"`
 	// Routes is the setting. ActiveRoutes are those of the setting and the labels that admission has accepted.
-	Routes       []ingress.Route `json:",omitempty" level:"3"`
-	ActiveRoutes []ingress.Route `json:",omitempty" level:"3"`
+	Routes       []ingress.Route `json:",omitempty"`
+	ActiveRoutes []ingress.Route `json:",omitempty"`
 	// Strategy is the setting only. UpdateStrategy also reads the labels.
-	Strategy *rollout.Strategy `json:",omitempty" level:"3"`
-	Rollout  *rollout.Status   `json:",omitempty" level:"3"`
+	Strategy *rollout.Strategy `json:",omitempty"`
+	Rollout  *rollout.Status   `json:",omitempty"`
 	// RouteOptions are the shared options of the service's stack.
-	RouteOptions []ingress.SharedOptions `json:",omitempty" level:"4"`
+	RouteOptions []ingress.SharedOptions `json:",omitempty"`
 	// PreviousRoutes were active before the last update or rollback that replaces tasks.
-	PreviousRoutes []ingress.Route `json:",omitempty" level:"4"`
+	PreviousRoutes []ingress.Route `json:",omitempty"`
 	// RouteGeneration increases when the routes get a new port. Running tasks confirm it in their status.
-	RouteGeneration uint64 `json:",omitempty" level:"4"`
+	RouteGeneration uint64 `json:",omitempty"`
 	// UpdateFailedTask is the ID of the task whose failure led to UpdateStatus, if one did.
-	UpdateFailedTask string `json:",omitempty" level:"4"`
+	UpdateFailedTask string `json:",omitempty"`
 	// Traffic is a setting.
-	Traffic api.TrafficPolicy `json:",omitempty" level:"4"`
+	Traffic api.TrafficPolicy `json:",omitempty"`
 	// Stopped means that its stack was stopped: it keeps its spec and its slots, and has no tasks.
-	Stopped bool `json:",omitempty" level:"4"`
+	Stopped bool `json:",omitempty"`
 	// Trial is nil after a rollback, and until the first update of a service without routes.
-	Trial *UpdateTrial `json:",omitempty" level:"5"`
+	Trial *UpdateTrial `json:",omitempty"`
 	// DefaultFailureAction means that no user has chosen the pause in Spec.UpdateConfig.
-	DefaultFailureAction bool `json:",omitempty" level:"5"`
+	DefaultFailureAction bool `json:",omitempty"`
 	// LostProtections are the logins and allow lists that automatic rollbacks have removed.
-	LostProtections []LostProtection `json:",omitempty" level:"5"`
-	// Supersedes is the ID of a service that left the stack's files when this one took over its volume.
-	Supersedes string `json:",omitempty" level:"5"`
+	LostProtections []LostProtection `json:",omitempty"`
+	// Supersedes was set by 1.2.0 for a renamed service, and has no effect.
+	Supersedes string `json:",omitempty"`
 	// AuthPorts are those on which the forward_auth of any route asks it, and for which it has no route itself.
-	AuthPorts []uint16 `json:",omitempty" level:"5"`
+	AuthPorts []uint16 `json:",omitempty"`
 	// ImageUpdate is a setting.
-	ImageUpdate *api.ImageUpdate `json:",omitempty" level:"5"`
+	ImageUpdate *api.ImageUpdate `json:",omitempty"`
+	// ProjectDirectories are the sources of the bind mounts that its stack's files write as relative paths.
+	ProjectDirectories []string `json:",omitempty" level:"6"`
+	// ChecksReplicas is false for a service from a release that let the replicas of a database start on separate data.
+	ChecksReplicas bool `json:",omitempty" level:"6"`
+	// Leaving means that the files of its stack no longer define it. It keeps its routes until the stack has converged, and is then removed.
+	Leaving bool `json:",omitempty" level:"6"`
 }
 
 // LostProtection says that a rollback has let more clients through. It names routes by their Match.
@@ -111,9 +115,9 @@ type OneOff struct {
 	// TaskID is the only task that may start. It is empty until the client has attached.
 	TaskID string `json:",omitempty"`
 	// DrillID is the VolumeOperation of a restore drill. Its task has no client, and uses no replica's volumes.
-	DrillID string `json:",omitempty" level:"4"`
+	DrillID string `json:",omitempty"`
 	// Fence is set for an attempt to power a node off. Its task has no client either.
-	Fence *VolumeFence `json:",omitempty" level:"4"`
+	Fence *VolumeFence `json:",omitempty"`
 }
 
 // IsRun reports whether the task is that of "shoal run", which acts as a replica of its service. o may be nil.
@@ -150,7 +154,6 @@ const (
 
 func serviceKind() kindSpec[*Service] {
 	return kindSpec[*Service]{
-		level:   1,
 		lowDisk: refuseCreate,
 		name:    func(s *Service) string { return s.Spec.Name },
 		indexes: []index[*Service]{
@@ -372,7 +375,7 @@ func (s *Service) ActiveRevision() uint64 {
 }
 
 // Revise gives s, a copy, its next revision number, and returns that revision. The number
-// is above all stored ones, because a rollback may have left s at an earlier one.
+// is above all stored ones, because a rollback may have left s at an earlier one, and above that of its stack.
 func (v *View) Revise(s *Service, run *runspec.Spec, rollbackTo uint64) *Revision {
 	defaults := v.DefaultsFor(v.Revision(s.ID, s.Revision), &s.Spec, run)
 	if restored := v.Revision(s.ID, rollbackTo); restored != nil { // a default may be what has failed
@@ -381,7 +384,7 @@ func (v *View) Revise(s *Service, run *runspec.Spec, rollbackTo uint64) *Revisio
 	for r := range v.Revisions(s.ID) {
 		s.Revision = max(s.Revision, r.Number)
 	}
-	s.Revision++
+	s.Revision = max(s.Revision, v.LastStackRevision(s.Spec.Labels[stackspec.Label])) + 1
 	return &Revision{ServiceID: s.ID, Number: s.Revision, Spec: s.Spec, RegistryAuth: s.RegistryAuth, Run: run, RollbackTo: rollbackTo, Defaults: defaults}
 }
 

@@ -13,7 +13,7 @@ import (
 	"runtime"
 	"sync"
 
-	"shoal/internal/parallel"
+	"shoal/raftstore/state/parallel"
 )
 
 // SnapshotVersion is the format of the snapshots that this code writes.

@@ -3,10 +3,10 @@ package state
 import (
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/converge"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
-	"shoal/internal/jsonequal"
+	"shoal/core/converge"
+	"shoal/internal/jsonfield"
 )
 
 // Difference is what separates two specs of a service, as far as it matters to
@@ -75,4 +75,4 @@ func RunsOnce(s *swarm.ServiceSpec) bool { return converge.RunsOnce(s) }
 
 // SameJSON reports whether two values are the same in JSON, where what is empty
 // counts as absent.
-func SameJSON(a, b any) bool { return jsonequal.Equal(a, b) }
+func SameJSON(a, b any) bool { return jsonfield.Equal(a, b) }

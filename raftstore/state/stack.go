@@ -15,9 +15,6 @@ import (
 // KindStack is the kind of Stack.
 const KindStack Kind = "stack"
 
-// LevelStop is the feature level from which stacks can be stopped.
-const LevelStop = 4
-
 // Stack says how far the last deploy of a stack has come. What belongs to it is
 // said by the label stackspec.Label alone: a stack that only stock clients know
 // has no such object.
@@ -33,20 +30,24 @@ type Stack struct {
 	// Atomic has a deploy that fails undone: the stack goes back to Fallback.
 	Atomic   bool      `json:",omitempty"`
 	Fallback uint64    `json:",omitempty"`
-	Deadline time.Time `json:",omitzero"` // the deploy has failed after it; zero: it may take any time
+	Deadline time.Time `json:",omitzero"` // the deploy has failed after it; zero: when it stalls
 	// Stopping are the services that were removed last while the stack is taken
 	// apart: others go when their tasks have ended.
 	Stopping []string `json:",omitempty"`
 	Waits    string   `json:",omitempty"` // what keeps the rest from going; "": nothing
 	// Protected are the earlier specs of the claims from which this deploy has removed a protection.
-	Protected []volumespec.Claim `json:",omitempty" level:"3"`
+	Protected []volumespec.Claim `json:",omitempty"`
 	// TrashVolumes names the claims and plain volumes that this removal has yet to move to the trash.
-	TrashVolumes []string `json:",omitempty" level:"4"`
+	TrashVolumes []string `json:",omitempty"`
 	// DownBefore are the IDs of the services that this deploy or rollback has not changed, and that were down before it.
-	DownBefore []string `json:",omitempty" level:"5"`
+	DownBefore []string `json:",omitempty"`
 	// Members are the services that its deploys have found or created. Nodes keep figures by service ID, so this is how
 	// those of a renamed or removed service still count for the stack.
-	Members []StackMember `json:",omitempty" level:"5"`
+	Members []StackMember `json:",omitempty"`
+	// Restore is set until a rollback with data has restored the volumes.
+	Restore *DataRestore `json:",omitempty" level:"6"`
+	// Rollback is set if Revision is a rollback, also that of a release.
+	Rollback *RollbackReport `json:",omitempty" level:"6"`
 }
 
 // StackMember is a service that belongs to a stack, or did so recently.
@@ -65,7 +66,6 @@ func (s *Stack) meta() *swarm.Meta { return &s.Meta }
 
 func stackKind() kindSpec[*Stack] {
 	return kindSpec[*Stack]{
-		level:   1,
 		lowDisk: allowCreate,
 	}
 }

@@ -33,7 +33,7 @@ func goldenStack() [][]state.Change {
 			RegistryAuth: map[string]string{"app_web": "auth"},
 			Spec: stackspec.Spec{
 				Services: []stackspec.Service{{
-					ServiceSpec: service.Spec, Run: &runspec.Spec{ShmSize: 1 << 20}, Settings: api.Settings{Rebalance: new("auto"), DependsOn: []api.Dependency{{Service: "app_db", Condition: api.Healthy, Restart: true, Optional: true}}},
+					ServiceSpec: service.Spec, Run: &runspec.Spec{ShmSize: 1 << 20}, Rebalance: new("auto"), DependsOn: []api.Dependency{{Service: "app_db", Condition: api.Healthy, Restart: true, Optional: true}},
 				}},
 				Networks: []network.CreateRequest{{Name: "app_default", CreateOptions: network.CreateOptions{Driver: "overlay", Labels: map[string]string{stackspec.Label: "app"}}}},
 				Secrets:  []swarm.SecretSpec{{Annotations: secret.Spec.Annotations}},

@@ -3,9 +3,11 @@ package state
 import (
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/appspec"
 	"shoal/api/stackspec"
 )
 
@@ -28,18 +30,23 @@ type StackRevision struct {
 	RegistryAuth map[string]string `json:",omitempty"`
 	RollbackTo   uint64            `json:",omitempty"` // the revision that this one brings back; 0: none
 	Outcome      stackspec.Phase   `json:",omitempty"` // what has become of it; "": another came before that was known
-	Author       string            `json:",omitempty" level:"3"`
-	Message      string            `json:",omitempty" level:"3"`
+	Author       string            `json:",omitempty"`
+	Message      string            `json:",omitempty"`
 	// Commit is that of the restored revision in a rollback.
-	Commit stackspec.Commit `json:",omitzero" level:"5"`
-	// ReleaseRollback marks the rollback of a release, which has no RollbackTo.
-	ReleaseRollback bool `json:",omitempty" level:"5"`
+	Commit stackspec.Commit `json:",omitzero"`
+	// ReleaseRollback marks the rollback of a release. Those of 1.2.0 have no RollbackTo.
+	ReleaseRollback bool `json:",omitempty"`
+	// Chart is set if this is the revision of a release. The ReleaseContent with the same number is attached to it.
+	Chart *appspec.Chart `json:",omitempty" level:"6"`
+	// Inputs are secret. They are nil in a revision from Docker's API, a chart or an earlier release.
+	Inputs *stackspec.Inputs `json:",omitempty" level:"6"`
+	// FromStoredFiles is that of its deploy, unless that has changed no override.
+	FromStoredFiles bool `json:",omitempty" level:"6"`
+	// EndedAt is when it first got an Outcome.
+	EndedAt time.Time `json:",omitzero" level:"6"`
 	// Changes sums up what its deploy did. The difference to the previous revision also has what others did in between.
-	Changes []string `json:",omitempty" level:"5"`
+	Changes []string `json:",omitempty"`
 }
-
-// LevelAuthors is the feature level at which revisions of stacks and releases record their author.
-const LevelAuthors = 3
 
 // Kind implements Object.
 func (*StackRevision) Kind() Kind { return KindStackRevision }
@@ -56,7 +63,6 @@ const (
 
 func stackRevisionKind() kindSpec[*StackRevision] {
 	return kindSpec[*StackRevision]{
-		level:   1,
 		lowDisk: allowCreate,
 		indexes: []index[*StackRevision]{
 			newMultiIndex(func(r *StackRevision, yield func(string)) {
@@ -76,6 +82,32 @@ func (v *View) StackRevision(stack string, n uint64) *StackRevision {
 // StackRevisions yields the stored revisions of a stack, oldest first.
 func (v *View) StackRevisions(stack string) iter.Seq[*StackRevision] {
 	return tablePrefix(v.tables.stackRevisions, stack+"/")
+}
+
+// StackRevisionBefore returns the newest revision of a stack with a number below n, or nil. Numbers can have gaps.
+func (v *View) StackRevisionBefore(stack string, n uint64) (found *StackRevision) {
+	for r := range v.StackRevisions(stack) {
+		if r.Number < n {
+			found = r
+		}
+	}
+	return found
+}
+
+// LastStackRevision returns the number of the newest revision of a stack, or 0.
+func (v *View) LastStackRevision(stack string) (number uint64) {
+	for r := range v.StackRevisions(stack) {
+		number = r.Number
+	}
+	return number
+}
+
+// LastServiceRevision returns the highest revision number among the services of a stack, or 0.
+func (v *View) LastServiceRevision(stack string) (number uint64) {
+	for s := range v.ServicesOfStack(stack) {
+		number = max(number, s.Revision)
+	}
+	return number
 }
 
 // StackRevisionsUsing yields the revisions of stacks that need the secret or

@@ -18,7 +18,7 @@ import (
 	"pgregory.net/rapid"
 
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -386,7 +386,7 @@ func drawObject(t *rapid.T, key string) state.Object {
 	}
 	s := rapid.SampledFrom(taskstate.All()).Draw(t, "state")
 	return rapid.SampledFrom([]state.Object{
-		&state.Cluster{GossipKeys: [][]byte{{1, 2}}, FeatureLevel: 1},
+		&state.Cluster{GossipKeys: [][]byte{{1, 2}}, FeatureLevel: state.Level},
 		statetest.Node(key, statetest.Drained), service, revision,
 		statetest.Task(key, "a", 1, rapid.SampledFrom([]string{"", "a"}).Draw(t, "node"), statetest.Observed(s)),
 		network, secret, config, volume, drawAttachment(t, key), drawNetworked(t, key, s), drawValue(t), drawStack(t, key),

@@ -8,7 +8,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 // KindTask is the kind of Task.
@@ -46,19 +46,21 @@ type Task struct {
 	// Unmoved tells of moves of this task that were given up.
 	Unmoved Unmoved `json:",omitzero"`
 	// Volumes are bound in the update that assigns the node. Each volume appears once.
-	Volumes []TaskVolume `json:",omitempty" level:"2"`
+	Volumes []TaskVolume `json:",omitempty"`
 	// UsedBinds are the sources of bind mounts that earlier tasks of the slot have used,
 	// and that a node must therefore not create empty.
-	UsedBinds []string `json:",omitempty" level:"2"`
+	UsedBinds []string `json:",omitempty"`
+	// Unwritten is taskstate.Storage.Unwritten, in the form that the name of a volume has it.
+	Unwritten string `json:",omitempty" level:"6"`
 	// RunningSince is the index from which a task with Networks runs with its current addresses.
-	RunningSince uint64 `json:",omitempty" level:"3"`
+	RunningSince uint64 `json:",omitempty"`
 	// SteadySince is the earlier UpdatedAt if the last status has only confirmed a provisional one, counted a kill
 	// or changed UpdateLast. Read it with ChangedAt.
-	SteadySince time.Time `json:",omitzero" level:"4"`
+	SteadySince time.Time `json:",omitzero"`
 	// HoldsSlot means that it was stopped with its stack, and gets a replacement whatever the restart policy is.
-	HoldsSlot bool `json:",omitempty" level:"4"`
+	HoldsSlot bool `json:",omitempty"`
 	// Outdated means that it was adopted after a restore, and runs a spec that only its node has. Revision is then that of its replacement.
-	Outdated bool `json:",omitempty" level:"5"`
+	Outdated bool `json:",omitempty"`
 }
 
 // ChangedAt returns the time from which a task's monitor period counts.
@@ -91,7 +93,6 @@ const (
 
 func taskKind() kindSpec[*Task] {
 	return kindSpec[*Task]{
-		level:   1,
 		lowDisk: allowCreate,
 		indexes: []index[*Task]{
 			newIndex(func(t *Task) (string, bool) { return t.ServiceID, true }, bySlot),
@@ -202,7 +203,7 @@ type TaskNetwork struct {
 	NetworkID string
 	Addrs     []netip.Prefix `json:",omitempty"` // with the length of their subnets
 	// NodeLocal is that of the network. Addrs then has only static addresses, at full length.
-	NodeLocal bool `json:",omitempty" level:"2"`
+	NodeLocal bool `json:",omitempty"`
 }
 
 // TasksOfNetwork yields the tasks on a network that have not ended.
@@ -237,35 +238,6 @@ func taskNetworks(t *Task, yield func(string)) {
 // Leaving reports whether a task is to stop and its node waits for Withdrawn.
 func (t *Task) Leaving() bool {
 	return t.Desired >= taskstate.Shutdown && t.Status.State == taskstate.Running && !t.Withdrawn && len(t.Networks) > 0
-}
-
-// StorableStatus returns s without the fields that the cluster's feature level does not allow yet.
-func (v *View) StorableStatus(s taskstate.Status) taskstate.Status {
-	const levelReasons = 3
-	if (s.Reason != taskstate.NoReason || s.Stopping || s.CrashLoop || s.Restart != nil) && !v.HasLevel(levelReasons) {
-		s.Reason, s.Stopping, s.CrashLoop, s.Restart = taskstate.NoReason, false, false, nil
-	}
-	if s.ClosedPort != 0 && !v.HasLevel(LevelProblems) {
-		s.ClosedPort = 0
-	}
-	if s.Provisional && !v.HasLevel(LevelProblems) {
-		s.Provisional = false
-	}
-	if s.History() != nil && !v.HasLevel(LevelProblems) {
-		restart := *s.Restart
-		restart.History = nil
-		s.Restart = &restart
-	}
-	if s.Anonymous != nil && !v.HasLevel(LevelProblems) {
-		s.Anonymous = nil
-	}
-	usesLevel5 := s.OOMKills != 0 || s.Response != 0 || s.UpdateLast
-	if usesLevel5 && !v.HasLevel(LevelVerdicts) {
-		s.Response = 0
-		s.OOMKills = 0
-		s.UpdateLast = false
-	}
-	return s
 }
 
 // tasksWith is indexEqual for tasks. Other packages cannot inline that generic function,

@@ -4,13 +4,9 @@ import (
 	"cmp"
 	"net/netip"
 
-	"shoal/api/assignment"
-	"shoal/internal/meshaddr"
-	"shoal/internal/nodeport"
+	"shoal/core/assignment"
+	"shoal/internal/net/nodeaddr"
 )
-
-// LevelTransport is the feature level of Cluster.Transport, Node.OtherAddrs and Node.ViaTunnel.
-const LevelTransport = 4
 
 // Transport says how container traffic travels between nodes.
 type Transport struct {
@@ -34,10 +30,10 @@ func (t Transport) Goal() assignment.Encryption {
 func (t Transport) Encrypts() bool { return t.Encrypt && t.Step >= assignment.EncryptSend }
 
 // Port is the UDP port of the tunnel.
-func (t Transport) Port() int { return cmp.Or(t.TunnelPort, nodeport.Tunnel) }
+func (t Transport) Port() int { return cmp.Or(t.TunnelPort, nodeaddr.Tunnel) }
 
 // VXLANPort is the UDP port of container traffic outside the tunnel.
-func (c *Cluster) VXLANPort() int { return cmp.Or(int(c.DataPathPort), nodeport.VXLAN) }
+func (c *Cluster) VXLANPort() int { return cmp.Or(int(c.DataPathPort), nodeaddr.VXLAN) }
 
 // DataPort is the UDP port that carries container traffic now.
 func (c *Cluster) DataPort() int {
@@ -62,7 +58,7 @@ func (n *Node) DialAddr() string {
 		return n.Addr
 	}
 	advertised, err := netip.ParseAddrPort(n.Addr)
-	inside, _ := meshaddr.IPv4(n.Mesh)
+	inside, _ := nodeaddr.MeshIPv4(n.Mesh)
 	if err != nil || !inside.IsValid() {
 		return n.Addr
 	}

@@ -7,14 +7,11 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // KindVerdict is the kind of Verdict.
 const KindVerdict Kind = "verdict"
-
-// LevelVerdicts is the feature level of verdicts, and of the fields that came with them.
-const LevelVerdicts = 5
 
 // UpdateTrial identifies the version of a service that the leader judges.
 type UpdateTrial struct {
@@ -60,7 +57,7 @@ func (r *Verdict) Key() string { return r.ServiceID }
 func (r *Verdict) meta() *swarm.Meta { return &r.Meta }
 
 func verdictKind() kindSpec[*Verdict] {
-	return kindSpec[*Verdict]{level: LevelVerdicts, lowDisk: allowCreate}
+	return kindSpec[*Verdict]{lowDisk: allowCreate}
 }
 
 // IsAbout reports whether r is the verdict of a trial. Both may be nil.

@@ -26,7 +26,6 @@ func (v *Volume) meta() *swarm.Meta { return &v.Meta }
 
 func volumeKind() kindSpec[*Volume] {
 	return kindSpec[*Volume]{
-		level:   1,
 		lowDisk: refuseCreate,
 	}
 }

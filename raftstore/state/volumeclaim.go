@@ -18,11 +18,8 @@ type VolumeClaim struct {
 	Spec volumespec.Claim // with Class, Access and Per filled in
 	// Declared has only the protections that the files of its stack have set, with their values in those files.
 	// It is nil if no deploy has recorded them.
-	Declared *volumespec.Claim `json:",omitempty" level:"4"`
+	Declared *volumespec.Claim `json:",omitempty"`
 }
-
-// LevelDeclaredProtections is the feature level of VolumeClaim.Declared.
-const LevelDeclaredProtections = 4
 
 // Kind implements Object.
 func (*VolumeClaim) Kind() Kind { return KindVolumeClaim }
@@ -33,7 +30,7 @@ func (c *VolumeClaim) Key() string { return c.Spec.Name }
 func (c *VolumeClaim) meta() *swarm.Meta { return &c.Meta }
 
 func volumeClaimKind() kindSpec[*VolumeClaim] {
-	return kindSpec[*VolumeClaim]{level: LevelVolumes, lowDisk: refuseCreate}
+	return kindSpec[*VolumeClaim]{lowDisk: refuseCreate}
 }
 
 // VolumeClaim returns the claim with this name, or nil.

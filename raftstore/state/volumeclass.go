@@ -26,7 +26,7 @@ func (c *VolumeClass) Key() string { return c.Spec.Name }
 func (c *VolumeClass) meta() *swarm.Meta { return &c.Meta }
 
 func volumeClassKind() kindSpec[*VolumeClass] {
-	return kindSpec[*VolumeClass]{level: LevelVolumes, lowDisk: refuseCreate}
+	return kindSpec[*VolumeClass]{lowDisk: refuseCreate}
 }
 
 // VolumeClasses returns all classes, including the built-in one. Exactly one is the default.
@@ -38,7 +38,7 @@ func (v *View) VolumeClasses() (classes []volumespec.Class) {
 	if builtIn < 0 {
 		builtIn = 0
 		classes = slices.Insert(classes, 0, volumespec.Class{
-			Name: volumespec.DefaultClass, Storage: volumespec.Storage{Driver: volumespec.Directory}, Reclaim: volumespec.ReclaimKeep,
+			Name: volumespec.DefaultClass, Driver: volumespec.Directory, Reclaim: volumespec.ReclaimKeep,
 		})
 	}
 	if !slices.ContainsFunc(classes, func(c volumespec.Class) bool { return c.Default }) {

@@ -7,12 +7,6 @@ import (
 	"shoal/api/volumespec"
 )
 
-// LevelFailover is the feature level from which volumes can fail over.
-const LevelFailover = 3
-
-// LevelPlannedOutages is the feature level from which drains, restarts of the cluster and the fixes of failover problems are stored.
-const LevelPlannedOutages = 4
-
 // VolumeLease records that the volume's node has confirmed that it stops the volume's tasks
 // unless the leader renews their lease. Renewals are not stored.
 type VolumeLease struct {
@@ -24,9 +18,9 @@ type VolumeLease struct {
 	// EndedAt is set once the tasks are known to have stopped, until the node renews the lease.
 	EndedAt time.Time `json:",omitzero"`
 	// RestartedAt is when the whole cluster restarted, until the node renews the lease.
-	RestartedAt time.Time `json:",omitzero" level:"4"`
+	RestartedAt time.Time `json:",omitzero"`
 	// NodeID is set for shared storage, whose location passes from node to node.
-	NodeID string `json:",omitempty" level:"4"`
+	NodeID string `json:",omitempty"`
 }
 
 // VolumeFence records that the node of a volume on shared storage is being fenced. It gets no lease meanwhile.

@@ -13,9 +13,6 @@ import (
 // KindVolumeOperation is the kind of VolumeOperation.
 const KindVolumeOperation Kind = "volumeoperation"
 
-// LevelFileRestores is the feature level from which an operation can restore single files.
-const LevelFileRestores = 5
-
 // VolumeOperation is the journal of a long operation on volumes. Any leader continues it
 // by repeating its current step.
 type VolumeOperation struct {
@@ -45,22 +42,24 @@ type VolumeOperation struct {
 	Garbage []volumespec.Location `json:",omitempty"`
 
 	// Failover marks a promotion that no user asked for. It switches only while its volumes are fenced.
-	Failover bool `json:",omitempty" level:"3"`
+	Failover bool `json:",omitempty"`
 	// Damaged means that a verification failed because of the backup itself.
-	Damaged bool `json:",omitempty" level:"3"`
+	Damaged bool `json:",omitempty"`
 
 	// Check is the strongest one that the backup has passed so far, or the one that it has failed.
-	Check volumespec.BackupCheck `json:",omitempty" level:"4"`
+	Check volumespec.BackupCheck `json:",omitempty"`
 	// CheckError is why a new backup could not be read back.
-	CheckError  string        `json:",omitempty" level:"4"`
-	RestoreTime time.Duration `json:",omitempty" level:"4"`
+	CheckError  string        `json:",omitempty"`
+	RestoreTime time.Duration `json:",omitempty"`
 	// DrillServiceID is the service that a verification starts on the restored data.
-	DrillServiceID string `json:",omitempty" level:"4"`
+	DrillServiceID string `json:",omitempty"`
+	// Change is set if tasks wait for this snapshot, or for this restore of one.
+	Change *DataChange `json:",omitempty" level:"6"`
 	// RepositoryFull means that a backup failed for lack of space there.
-	RepositoryFull bool `json:",omitempty" level:"4"`
+	RepositoryFull bool `json:",omitempty"`
 
 	// Path is what a file restore writes back, relative to the root of the volume.
-	Path string `json:",omitempty" level:"5"`
+	Path string `json:",omitempty"`
 }
 
 // Superseded is the Error of a background operation that gave way to a user's.
@@ -81,11 +80,11 @@ type VolumePart struct {
 	Bytes    int64               `json:",omitempty"` // an estimate until the data is copied
 
 	// BackupID is the volume's own backup. That of the operation is the first part's, once all are stored.
-	BackupID string `json:",omitempty" level:"4"`
+	BackupID string `json:",omitempty"`
 	// DataID becomes that of the volume's BackupRecord when the operation succeeds.
-	DataID string `json:",omitempty" level:"4"`
+	DataID string `json:",omitempty"`
 	// Class is set if a move changes the class of the volume.
-	Class string `json:",omitempty" level:"4"`
+	Class string `json:",omitempty"`
 }
 
 // VolumeDrain is a drain that takes a node's volumes along.
@@ -112,7 +111,7 @@ const (
 
 func volumeOperationKind() kindSpec[*VolumeOperation] {
 	return kindSpec[*VolumeOperation]{
-		level: LevelVolumes, lowDisk: allowCreate,
+		lowDisk: allowCreate,
 		indexes: []index[*VolumeOperation]{
 			newMultiIndex(func(o *VolumeOperation, yield func(string)) {
 				for _, part := range o.Parts {

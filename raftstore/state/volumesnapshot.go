@@ -27,8 +27,11 @@ type VolumeSnapshot struct {
 
 	// SourceID is the location that a complete standby copy was made from. StartedAt precedes
 	// TakenAt, and is by the leader's clock instead of the node's.
-	SourceID  string    `json:",omitempty" level:"3"`
-	StartedAt time.Time `json:",omitzero" level:"3"`
+	SourceID  string    `json:",omitempty"`
+	StartedAt time.Time `json:",omitzero"`
+
+	// Change is set if the snapshot was taken automatically before one.
+	Change *DataChange `json:",omitempty" level:"6"`
 }
 
 // Kind implements Object.
@@ -41,8 +44,8 @@ func (s *VolumeSnapshot) meta() *swarm.Meta { return &s.Meta }
 
 func volumeSnapshotKind() kindSpec[*VolumeSnapshot] {
 	return kindSpec[*VolumeSnapshot]{
-		level: LevelVolumes, lowDisk: allowCreate,
-		name: func(s *VolumeSnapshot) string { return s.Name },
+		lowDisk: allowCreate,
+		name:    func(s *VolumeSnapshot) string { return s.Name },
 	}
 }
 

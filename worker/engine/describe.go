@@ -13,7 +13,7 @@ import (
 
 	plugintypes "github.com/docker/docker/api/types"
 
-	"shoal/internal/enginelimit"
+	"shoal/core/enginelimit"
 )
 
 // Describe returns what the engine says of its host.

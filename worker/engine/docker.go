@@ -173,7 +173,7 @@ func (e *Engine) Inspect(ctx context.Context, id string) (*Container, error) {
 		return nil, kind(err)
 	}
 	c, err := observe(got)
-	if err == nil && c.Signaled() {
+	if err == nil && (c.Signaled() || c.State == Exited && c.ExitCode == 0) {
 		c.EngineStopping = e.stopping(ctx)
 	}
 	return c, err

@@ -1,7 +1,7 @@
 // Package engine is the thin slice of the Docker Engine that a worker uses,
 // and the only package of the worker that knows the Docker client.
 //
-// Engine talks to a real one; Fake keeps everything in memory. One suite of
+// Engine talks to a real one; enginetest.Fake keeps everything in memory. One suite of
 // tests runs against both, so a Fake behaves as the real thing does.
 //
 // Errors are errdefs kinds. An engine that does not answer is ErrUnavailable:
@@ -64,7 +64,7 @@ type Container struct {
 	HealthCheck *HealthCheck
 	// MemoryLimited says that it has a memory limit.
 	MemoryLimited bool
-	// EngineStopping says that it was Signaled, and that the engine is shutting down.
+	// EngineStopping says that it was Signaled or has exited with 0, and that the engine is shutting down.
 	EngineStopping bool
 	// Ports are the host ports that it is bound to.
 	Ports []swarm.PortConfig
@@ -75,6 +75,8 @@ type Container struct {
 	Partial bool
 	// Sockets are the sources of its bind mounts that end in .sock, by target.
 	Sockets map[string]string
+	// HasStorage says that it can write to a volume or a bind mount.
+	HasStorage bool
 }
 
 // Spec is a container to be.

@@ -21,8 +21,8 @@ type HealthCheck struct {
 	StartInterval time.Duration
 }
 
-// healthCheckOf returns nil if the engine runs no check.
-func healthCheckOf(config *container.Config) *HealthCheck {
+// HealthCheckOf returns nil if the engine runs no check.
+func HealthCheckOf(config *container.Config) *HealthCheck {
 	h := config.Healthcheck
 	if h == nil || len(h.Test) < 2 {
 		return nil

@@ -21,7 +21,7 @@ func TestHealthCheckIsThatOfTheEngine(t *testing.T) {
 		{test: []string{"CMD-SHELL", "a b"}, want: withDefaults("/bin/sh", "-c", "a b")},
 		{test: []string{"CMD-SHELL", "a b"}, shell: []string{"bash", "-ec"}, want: withDefaults("bash", "-ec", "a b")},
 	} {
-		got := healthCheckOf(&container.Config{Shell: c.shell, Healthcheck: &container.HealthConfig{Test: c.test}})
+		got := HealthCheckOf(&container.Config{Shell: c.shell, Healthcheck: &container.HealthConfig{Test: c.test}})
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%q (-want +got):\n%s", c.test, diff)
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/docker/docker/api/types/versions"
 	"github.com/docker/docker/client"
 
-	"shoal/internal/imagearchive"
+	"shoal/internal/docker/imagearchive"
 )
 
 // manifestsVersion is the API version from which the engine reports whether it has all content of an image.

@@ -31,7 +31,7 @@ func Alias(id string) string {
 // digests prove that both IDs name the same image, so the sending node cannot
 // substitute another one.
 func (e *Engine) LoadAs(ctx context.Context, id string, archive io.Reader) error {
-	seen := manifests{}
+	seen := Manifests{}
 	loaded, err := e.loadNameless(ctx, archive, seen)
 	if err != nil {
 		return err
@@ -51,13 +51,13 @@ func (e *Engine) LoadAs(ctx context.Context, id string, archive io.Reader) error
 	return e.Tag(ctx, loaded, Alias(id))
 }
 
-func (e *Engine) readManifests(ctx context.Context, id string, seen manifests) error {
+func (e *Engine) readManifests(ctx context.Context, id string, seen Manifests) error {
 	archive, err := e.client().ImageSave(ctx, []string{id})
 	if err != nil {
 		return kind(err)
 	}
 	defer archive.Close()
-	return withoutNames(io.Discard, archive, seen)
+	return WithoutNames(io.Discard, archive, seen)
 }
 
 // InRegistry returns nil if the registry has ref. It downloads no image.
@@ -76,11 +76,11 @@ type manifest struct {
 	Manifests []descriptor `json:"manifests"`
 }
 
-// manifests are keyed by the digest computed from their content.
-type manifests map[string]manifest
+// Manifests are keyed by the digest computed from their content.
+type Manifests map[string]manifest
 
 // record adds a file if it is a manifest, and returns a reader of the whole file.
-func (m manifests) record(file io.Reader, size int64) (io.Reader, error) {
+func (m Manifests) record(file io.Reader, size int64) (io.Reader, error) {
 	const maxBytes = 128 << 10 // several hundred layers
 	if size > maxBytes || len(m) >= maxManifests {
 		return file, nil
@@ -95,7 +95,7 @@ func (m manifests) record(file io.Reader, size int64) (io.Reader, error) {
 }
 
 // sameImage reports whether the loaded ID names the wanted image in the other store.
-func (m manifests) sameImage(wanted, loaded string) bool {
+func (m Manifests) sameImage(wanted, loaded string) bool {
 	return m[loaded].Config.Digest == wanted || m[wanted].Config.Digest == loaded ||
 		slices.ContainsFunc(m[wanted].Manifests, func(d descriptor) bool { return m[d.Digest].Config.Digest == loaded })
 }

@@ -25,13 +25,13 @@ const maxIndex = 4 << 20
 // the names that it gives them: it comes from another node, and only the caller
 // knows what its image is to be called.
 func (e *Engine) Load(ctx context.Context, archive io.Reader) error {
-	_, err := e.loadNameless(ctx, archive, manifests{})
+	_, err := e.loadNameless(ctx, archive, Manifests{})
 	return err
 }
 
 // LoadNew is Load for an image whose ID on this engine is not known yet, and returns that ID.
 func (e *Engine) LoadNew(ctx context.Context, archive io.Reader) (string, error) {
-	id, err := e.loadNameless(ctx, archive, manifests{})
+	id, err := e.loadNameless(ctx, archive, Manifests{})
 	if err == nil && id == "" || errors.Is(err, tar.ErrHeader) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return "", errdefs.ErrInvalidArgument.WithMessage("the archive contains no complete image: send the uncompressed output of 'docker save'")
 	}
@@ -40,8 +40,8 @@ func (e *Engine) LoadNew(ctx context.Context, archive io.Reader) (string, error)
 
 // loadNameless returns the engine's ID for the loaded image, and adds the
 // archive's manifests to seen.
-func (e *Engine) loadNameless(ctx context.Context, archive io.Reader, seen manifests) (string, error) {
-	in, finish := pipeFrom(func(out io.Writer) error { return withoutNames(out, archive, seen) })
+func (e *Engine) loadNameless(ctx context.Context, archive io.Reader, seen Manifests) (string, error) {
+	in, finish := pipeFrom(func(out io.Writer) error { return WithoutNames(out, archive, seen) })
 	id, err := e.load(ctx, in)
 	if broken := finish(); broken != nil && !errors.Is(broken, io.ErrClosedPipe) {
 		return "", broken // the engine only says that something was wrong
@@ -94,9 +94,9 @@ func (e *Engine) Tag(ctx context.Context, id, ref string) error {
 	return kind(e.client().ImageTag(ctx, id, ref))
 }
 
-// withoutNames copies an archive of images, and leaves out what would name them.
+// WithoutNames copies an archive of images, and leaves out what would name them.
 // It adds the archive's manifests to seen.
-func withoutNames(w io.Writer, archive io.Reader, seen manifests) error {
+func WithoutNames(w io.Writer, archive io.Reader, seen Manifests) error {
 	in, out := tar.NewReader(archive), tar.NewWriter(w)
 	listed := false
 	for {

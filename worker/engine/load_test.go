@@ -41,7 +41,7 @@ func TestNamesInAnArchiveAreDropped(t *testing.T) {
 		tar.Header{Typeflag: tar.TypeReg, Name: "repositories", Uname: `{"nginx":{"latest":"b"}}`},
 	)
 	var got bytes.Buffer
-	if err := withoutNames(&got, archive, manifests{}); err != nil {
+	if err := WithoutNames(&got, archive, Manifests{}); err != nil {
 		t.Fatal(err)
 	}
 	if text := got.String(); strings.Contains(text, "nginx") || !strings.Contains(text, `"Layers":["b/layer.tar"]`) || !strings.Contains(text, `"digest":"d"`) || !strings.Contains(text, "config") {
@@ -64,7 +64,7 @@ func TestArchivesThatAreNoImage(t *testing.T) {
 		{"cut short", bytes.NewReader(whole[:2000]), errdefs.IsUnavailable},
 		{"reset after its end", io.MultiReader(bytes.NewReader(whole), broken{}), errdefs.IsUnavailable},
 	} {
-		if err := withoutNames(io.Discard, c.archive, manifests{}); !c.is(err) {
+		if err := WithoutNames(io.Discard, c.archive, Manifests{}); !c.is(err) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}

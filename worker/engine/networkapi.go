@@ -18,7 +18,8 @@ import (
 	"github.com/docker/docker/client"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"shoal/internal/enginerr"
+	"shoal/internal/docker/enginerr"
+	"shoal/internal/docker/platform"
 )
 
 const (
@@ -38,7 +39,7 @@ func hardware(a netip.Addr) string {
 // Create makes a container, connected to its networks, and returns its id. One
 // that is made and cannot be connected stays, for Connect to finish.
 func (e *Engine) Create(ctx context.Context, s Spec) (string, error) {
-	s = s.labelled()
+	s = s.Labelled()
 	all := false
 	var config *network.NetworkingConfig
 	var later []Endpoint
@@ -66,7 +67,15 @@ func (e *Engine) Create(ctx context.Context, s Spec) (string, error) {
 			return "", err
 		}
 	}
-	got, err := e.client().ContainerCreate(ctx, s.Config, s.HostConfig, config, platformOf(s.Platform), s.Name)
+	var wanted *ocispec.Platform
+	if s.Platform != "" {
+		parsed, err := platform.Parse(s.Platform)
+		if err != nil {
+			return "", errdefs.ErrInvalidArgument.WithMessage("invalid platform: " + err.Error())
+		}
+		wanted = &parsed
+	}
+	got, err := e.client().ContainerCreate(ctx, s.Config, s.HostConfig, config, wanted, s.Name)
 	if err != nil {
 		return "", e.blameShutdown(ctx, err)
 	}
@@ -93,17 +102,9 @@ func (e *Engine) addressed(ctx context.Context, s Spec) (*network.NetworkingConf
 	return &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{mode: {MacAddress: s.MacAddress}}}, nil
 }
 
-func platformOf(text string) *ocispec.Platform {
-	if text == "" {
-		return nil
-	}
-	words := append(strings.SplitN(text, "/", 3), "", "")
-	return &ocispec.Platform{OS: words[0], Architecture: words[1], Variant: words[2]}
-}
-
-// labelled is s with a note of how many networks it is for, and with none that
+// Labelled is s with a note of how many networks it is for, and with none that
 // anybody else has made.
-func (s Spec) labelled() Spec {
+func (s Spec) Labelled() Spec {
 	config := *s.Config
 	config.Labels = maps.Clone(config.Labels)
 	delete(config.Labels, endpointsLabel)
@@ -117,8 +118,8 @@ func (s Spec) labelled() Spec {
 	return s
 }
 
-// partial reports whether a container lacks networks that it was made for.
-func partial(labels map[string]string, connected int) bool {
+// IsPartial reports whether a container lacks networks that it was made for.
+func IsPartial(labels map[string]string, connected int) bool {
 	want, err := strconv.Atoi(labels[endpointsLabel])
 	return err == nil && connected < want
 }

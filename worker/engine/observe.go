@@ -32,15 +32,16 @@ func observe(got container.InspectResponse) (*Container, error) {
 			c.Health = Suspended
 		}
 		if c.Health == Starting || c.Health == Suspended {
-			c.HealthCheck = healthCheckOf(got.Config)
+			c.HealthCheck = HealthCheckOf(got.Config)
 		}
 	}
 	if got.NetworkSettings != nil {
 		c.Ports = boundPorts(got.NetworkSettings.Ports)
 		c.Addrs = addrsOf(got.NetworkSettings.Networks)
-		c.Partial = partial(c.Labels, len(got.NetworkSettings.Networks))
+		c.Partial = IsPartial(c.Labels, len(got.NetworkSettings.Networks))
 	}
 	for _, m := range got.Mounts {
+		c.HasStorage = c.HasStorage || m.RW && sourceOf(m) != ""
 		if m.Type == mount.TypeBind && strings.HasSuffix(m.Source, ".sock") {
 			if c.Sockets == nil {
 				c.Sockets = map[string]string{}

@@ -37,12 +37,6 @@ func (e *Engine) ImportPauseImage(ctx context.Context) error {
 	return e.importImage(ctx, PauseImage, &archive)
 }
 
-// ImportPauseImage is Engine.ImportPauseImage.
-func (f *Fake) ImportPauseImage(context.Context) error {
-	f.Build(PauseImage)
-	return nil
-}
-
 // pauseProgram returns a static executable that repeats one blocking system call. The daemon's
 // own program would cost megabytes for each task, and is not on the host if it runs in a container.
 func pauseProgram(arch string) ([]byte, error) {

@@ -42,12 +42,6 @@ func (e *Engine) ProvideSelfImage(ctx context.Context) error {
 	return nil
 }
 
-// ProvideSelfImage is Engine.ProvideSelfImage.
-func (f *Fake) ProvideSelfImage(context.Context) error {
-	f.Build(runspec.SelfImageName)
-	return nil
-}
-
 // writeSelfArchive writes the same bytes for the same files.
 func writeSelfArchive(out io.Writer) error {
 	w := tar.NewWriter(out)

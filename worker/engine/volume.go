@@ -7,7 +7,6 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
-	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/api/types/volume"
 
@@ -25,7 +24,7 @@ type Volume struct {
 type VolumeUser struct {
 	Summary
 	Paused bool
-	// Writable has an entry for each volume, by name.
+	// Writable has an entry for each volume, by name, and for each bind mount, by host path.
 	Writable map[string]bool
 }
 
@@ -84,7 +83,7 @@ func (e *Engine) CheckVolumePlugin(ctx context.Context, name string) error {
 	return err
 }
 
-// VolumeUsers returns the containers that refer to a volume, running or not. Without a
+// VolumeUsers returns the containers that refer to a volume or host path, running or not. Without a
 // name, it returns all running containers.
 func (e *Engine) VolumeUsers(ctx context.Context, name string) ([]VolumeUser, error) {
 	var options container.ListOptions
@@ -99,17 +98,26 @@ func (e *Engine) VolumeUsers(ctx context.Context, name string) ([]VolumeUser, er
 	for i, c := range list {
 		users[i] = VolumeUser{Summary: summarize(c), Paused: c.State == container.StatePaused, Writable: map[string]bool{}}
 		for _, m := range c.Mounts {
-			if m.Type == mount.TypeVolume {
-				users[i].Writable[m.Name] = users[i].Writable[m.Name] || m.RW
+			if source := sourceOf(m); source != "" {
+				users[i].Writable[source] = users[i].Writable[source] || m.RW
 			}
 		}
 	}
-	return users, nil
+	// The engine's filter also matches the targets of mounts.
+	return slices.DeleteFunc(users, func(u VolumeUser) bool {
+		_, isMounted := u.Writable[name]
+		return name != "" && !isMounted
+	}), nil
 }
 
 // RemoveStopped is Remove, but ErrConflict if the container is running.
 func (e *Engine) RemoveStopped(ctx context.Context, id string) error {
 	return kind(e.client().ContainerRemove(ctx, id, container.RemoveOptions{RemoveVolumes: true}))
+}
+
+// RemoveKeepingVolumes is RemoveStopped, but leaves the container's anonymous volumes.
+func (e *Engine) RemoveKeepingVolumes(ctx context.Context, id string) error {
+	return kind(e.client().ContainerRemove(ctx, id, container.RemoveOptions{}))
 }
 
 // Pause freezes the processes of a container.

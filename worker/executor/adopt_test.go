@@ -5,10 +5,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
-	"shoal/worker/engine"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
 )
 
 // After a restart, the assigned status of a task can be older than its containers. They are
@@ -29,7 +29,7 @@ func TestRestartAdoptsContainersOfOutdatedAssignments(t *testing.T) {
 		} {
 			t.Run(kind+"/"+order, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					h := newHarness(t, engine.NewFake("probe"))
+					h := newHarness(t, enginetest.NewFake("probe"))
 					h.x.Set(set(task), true)
 					h.after(time.Second)
 					before := h.last("t1")

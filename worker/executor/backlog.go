@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/taskstate"
-	"shoal/internal/tiertest"
+	"shoal/core/taskstate"
+	"shoal/internal/test/tiertest"
 )
 
 // enterNewNetwork moves the test's goroutine into an empty network namespace until the test

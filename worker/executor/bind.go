@@ -11,9 +11,9 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/core/assignment"
 	"shoal/internal/apierr"
 )
 
@@ -46,7 +46,7 @@ func createSources(t assignment.Task, h *container.HostConfig) error {
 		switch {
 		case !create || !lacksSource(m):
 		case strings.HasPrefix(m.Source, stackspec.ShippedSource): // placeArchives replaces the mount
-		case !o.CreateMountpoint && slices.Contains(t.UsedBinds, m.Source):
+		case !o.CreateMountpoint && (slices.Contains(t.UsedBinds, m.Source) || slices.Contains(t.UsedBinds, path.Clean(m.Source))):
 			return apierr.Precondition("bind source path does not exist: %s; it is not created because an earlier task had data there: "+
 				"copy or create it on this node, or set create_host_path: true", m.Source)
 		case isVolumeSource(t, m): // the engine would create it too late, or never

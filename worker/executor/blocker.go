@@ -6,12 +6,11 @@ import (
 
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/api/assignment"
 	"shoal/api/volumespec"
-	"shoal/internal/hostinfo"
-	"shoal/internal/restartpolicy"
-	"shoal/internal/taskstate"
-	"shoal/internal/tasktemplate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/core/tasktemplate"
+	"shoal/internal/host/hostinfo"
 )
 
 // RestartBlocker returns why this node does not restart a task that has ended while no manager
@@ -24,9 +23,11 @@ func (e *Executor) RestartBlocker(t assignment.Task) string {
 		return "it has a volume with failover"
 	case slices.ContainsFunc(t.Volumes, func(v assignment.Volume) bool { return v.Location.Traits().Attachable }):
 		return "only a manager can mount its disk again"
-	case !restartpolicy.Exited(t.Status.State):
+	case hasUntrackedVolume(t):
+		return "only a manager can pass its anonymous volume on"
+	case !taskstate.Exited(t.Status.State):
 		return "it was stopped"
-	case !restartpolicy.Allows(t.Spec.Task.RestartPolicy, t.Status.State, t.Status.At, historyOf(t)):
+	case !taskstate.AllowsRestart(t.Spec.Task.RestartPolicy, t.Status.State, t.Status.At, historyOf(t)):
 		return "its restart policy allows no restart"
 	}
 	return cmp.Or(sharedData(t), sharedAddress(t), e.missingValue(t))
@@ -43,7 +44,7 @@ func sharedData(t assignment.Task) string {
 }
 
 func mayBeShared(t assignment.Task, m mount.Mount) bool {
-	if v := trackedVolume(t, m); v != nil {
+	if v := trackedVolume(t, m); v != nil && v.Location.Driver != volumespec.Host {
 		return !v.ReadOnly && (!v.Location.Driver.Local() || v.Location.External)
 	}
 	if m.Type == mount.TypeBind {

@@ -12,10 +12,10 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
-	"shoal/worker/engine"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
 )
 
 // carried is a task whose image was built on another engine.
@@ -27,7 +27,7 @@ func carried(id, imageID string) assignment.Task {
 
 // holder is another node's engine, behind the managers.
 type holder struct {
-	engine *engine.Fake
+	engine *enginetest.Fake
 	calls  int
 	fail   []error // of the next calls
 	cut    bool    // the next answer breaks off
@@ -53,9 +53,9 @@ func (h *holder) fetch(_ context.Context, id string) (io.ReadCloser, error) {
 
 func TestImageComesFromAnotherNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		other := &holder{engine: engine.NewFake(), cut: true}
+		other := &holder{engine: enginetest.NewFake(), cut: true}
 		id := other.engine.Build("shop-web")
-		fake := engine.NewFake("shop-web") // an older one has the name
+		fake := enginetest.NewFake("shop-web") // an older one has the name
 		fake.Delay("Load", time.Second)
 		h := newHarnessOf(t, fake, other.fetch)
 		var tasks []assignment.Task
@@ -86,7 +86,7 @@ func TestImageComesFromAnotherNode(t *testing.T) {
 
 func TestImageThatIsHereIsNotFetched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake()
+		fake := enginetest.NewFake()
 		id := fake.Build("shop-web")
 		fake.Build("shop-web") // the name has gone on
 		h := newHarness(t, fake)
@@ -112,7 +112,7 @@ func TestImageThatNoNodeHas(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := newHarnessOf(t, engine.NewFake(), func(context.Context, string) (io.ReadCloser, error) { return nil, c.fail })
+				h := newHarnessOf(t, enginetest.NewFake(), func(context.Context, string) (io.ReadCloser, error) { return nil, c.fail })
 				h.x.Set(set(carried("t1", id)), true)
 				h.after(c.after)
 				if got := h.last("t1"); got.State != c.state || !strings.Contains(got.Err, "image shop-web:latest (sha256:aaaaaaaaaaaa) could not be transferred") || !strings.Contains(got.Err, c.err) {

@@ -14,11 +14,11 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/go-connections/nat"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
+	"shoal/core/assignment"
 	"shoal/internal/apierr"
-	"shoal/internal/nameserver"
-	"shoal/internal/pin"
+	"shoal/internal/docker/nameserver"
+	"shoal/internal/docker/pin"
 	"shoal/worker/engine"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/docker/go-connections/nat"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/api/assignment"
-	"shoal/internal/pin"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/internal/docker/pin"
 	"shoal/worker/engine"
 )
 

@@ -12,10 +12,11 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"pgregory.net/rapid"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 // happening is one thing that befalls a node.
@@ -61,7 +62,7 @@ type world struct {
 }
 
 func play(t *testing.T, all []happening) []string {
-	fake := engine.NewFake("probe")
+	fake := enginetest.NewFake("probe")
 	networks := testNetworks(t, fake)
 	networks.attachment.Endpoints[0].Addrs = nil // several tasks cannot have the same
 	w := &world{harness: newHarnessOn(t, fake, networks), tasks: map[int]*assignment.Task{}}

@@ -8,9 +8,10 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 // replacement returns the task t1, whose health check exits with code until the engine finds it healthy.
@@ -55,7 +56,7 @@ func (h *harness) setCheckExitCode(code string) {
 
 func TestReplacementRunsAfterAnEarlyCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		task := replacement("0", nil)
 		h.x.Set(set(task), true)
 		h.after(time.Second)
@@ -73,7 +74,7 @@ func TestReplacementRunsAfterAnEarlyCheck(t *testing.T) {
 
 func TestEarlyFailuresAreNoRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.x.Set(set(replacement("1", nil)), true)
 		h.after(29 * time.Second)
 		h.want("t1", taskstate.Starting, "")
@@ -94,7 +95,7 @@ func TestNoEarlyCheck(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				fake := engine.NewFake("probe")
+				fake := enginetest.NewFake("probe")
 				fake.Version = "1.44"
 				h := newHarness(t, fake)
 				h.x.Set(set(task), true)
@@ -110,7 +111,7 @@ func TestNoEarlyCheck(t *testing.T) {
 
 func TestEarlyCheckThatPassesAgainRestoresReadiness(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.x.Set(set(replacement("0", nil)), true)
 		h.after(time.Second)
 		for _, step := range []struct{ exitCode, notReady string }{{"1", messageRelapsed}, {"0", ""}} {
@@ -127,7 +128,7 @@ func TestEarlyCheckThatPassesAgainRestoresReadiness(t *testing.T) {
 // The engine does not know that the start period has ended, and would ignore the failures.
 func TestEarlySuccessEndsTheStartPeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		task := replacement("0", nil)
 		h.x.Set(set(task), true)
 		h.after(time.Second)

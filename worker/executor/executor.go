@@ -27,18 +27,18 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
+	"shoal/core/gpu"
+	"shoal/core/taskstate"
 	"shoal/internal/backoff"
-	"shoal/internal/gpu"
-	"shoal/internal/taskstate"
 	"shoal/internal/tick"
 	"shoal/worker/engine"
-	"shoal/worker/executor/internal/pull"
+	"shoal/worker/executor/pull"
 	"shoal/worker/executor/taskvolume"
 )
 
 // Engine is what an executor needs of a Docker Engine: engine.Engine and
-// engine.Fake are some.
+// enginetest.Fake are some.
 type Engine interface {
 	Describe(ctx context.Context) (swarm.NodeDescription, error)
 	APIVersion(ctx context.Context) (string, error)

@@ -17,10 +17,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/id"
-	"shoal/internal/taskstate"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 	"shoal/worker/engine"
 	"shoal/worker/engine/enginetest"
 )

@@ -11,10 +11,10 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/apierr"
-	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 	"shoal/worker/executor/taskenv"
 	"shoal/worker/file"

@@ -7,9 +7,9 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 )
 
 func TestNonRoot(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/api/assignment"
 	"shoal/api/gitspec"
+	"shoal/core/assignment"
 	"shoal/worker/engine"
 )
 
@@ -36,11 +36,4 @@ func (e *Executor) mountSourceSocket(t assignment.Task, s *engine.Spec) error {
 	host.Mounts = append(slices.Clone(host.Mounts), mount.Mount{Type: mount.TypeBind, Source: source, Target: gitspec.Socket, ReadOnly: true})
 	host.SecurityOpt = append(slices.Clone(host.SecurityOpt), "label=disable") // SELinux keeps containers from the sockets of daemons
 	return nil
-}
-
-// lacksSourceSocket reports whether version 1.1.0 has created the container of a Git source.
-// Behind a firewall, its program would never learn of the upgrade.
-func (e *Executor) lacksSourceSocket(t assignment.Task, c *engine.Container) bool {
-	_, isSupported := e.cfg.Sockets.(tokenSockets)
-	return isSupported && isGitSource(t) && c.Sockets[gitspec.Socket] == ""
 }

@@ -13,9 +13,10 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 const testCluster, testNode = "cluster1", "node1"
@@ -23,7 +24,7 @@ const testCluster, testNode = "cluster1", "node1"
 // harness runs an executor on a fake engine inside a synctest bubble.
 type harness struct {
 	t        *testing.T
-	fake     *engine.Fake
+	fake     *enginetest.Fake
 	x        *Executor
 	net      Network // nil: none
 	values   Values  // nil: none
@@ -38,13 +39,13 @@ type harness struct {
 	seen map[string][]taskstate.Status
 }
 
-func newHarness(t *testing.T, fake *engine.Fake) *harness {
+func newHarness(t *testing.T, fake *enginetest.Fake) *harness {
 	t.Helper()
 	return newHarnessOn(t, fake, nil)
 }
 
 // newHarnessOn is newHarness with networks.
-func newHarnessOn(t *testing.T, fake *engine.Fake, n Network) *harness {
+func newHarnessOn(t *testing.T, fake *enginetest.Fake, n Network) *harness {
 	t.Helper()
 	h := &harness{t: t, fake: fake, net: n, seen: map[string][]taskstate.Status{}}
 	h.boot()
@@ -53,7 +54,7 @@ func newHarnessOn(t *testing.T, fake *engine.Fake, n Network) *harness {
 }
 
 // newHarnessOf is newHarness with other nodes that have images.
-func newHarnessOf(t *testing.T, fake *engine.Fake, fetch func(ctx context.Context, imageID string) (io.ReadCloser, error)) *harness {
+func newHarnessOf(t *testing.T, fake *enginetest.Fake, fetch func(ctx context.Context, imageID string) (io.ReadCloser, error)) *harness {
 	t.Helper()
 	h := &harness{t: t, fake: fake, fetch: fetch, seen: map[string][]taskstate.Status{}}
 	h.boot()
@@ -92,17 +93,6 @@ func (h *harness) report(id string, s taskstate.Status) {
 	defer h.mu.Unlock()
 	if past := h.seen[id]; len(past) > 0 && s.State < past[len(past)-1].State && s.History() == nil {
 		h.t.Errorf("task %s went back from %s to %s", id, past[len(past)-1].State, s.State)
-	}
-	// Below feature level 3, managers store only the text, which must mean the same.
-	text := s
-	text.Reason, text.Stopping = taskstate.NoReason, false
-	text = text.Classified()
-	want := s.Reason
-	if want == taskstate.ReasonInterrupted { // it has Swarm's text, and is an ordinary exit at those levels
-		want = taskstate.ReasonExited
-	}
-	if max(text.Reason, taskstate.ReasonError) != max(want, taskstate.ReasonError) || text.Stopping != s.Stopping {
-		h.t.Errorf("task %s: status %+v is read from its text as %+v", id, s, text)
 	}
 	h.seen[id] = append(h.seen[id], s)
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/runspec"
+	"shoal/core/taskstate"
 	"shoal/internal/backoff"
-	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 	"shoal/worker/probe"
 )

@@ -9,14 +9,15 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 // suspendedTask starts the task t1 and suspends its health check, which then exits with code.
 // The engine has reported the health before until then.
 func suspendedTask(t *testing.T, before engine.Health, code string) (h *harness, containerID string) {
-	h = newHarness(t, engine.NewFake("probe"))
+	h = newHarness(t, enginetest.NewFake("probe"))
 	h.x.Set(set(with(aTask("t1", taskstate.Running, "serve"), func(c *swarm.ContainerSpec) {
 		c.Healthcheck = &container.HealthConfig{Test: []string{"CMD", "exit", code, "ok"}, Interval: 30 * time.Second, Retries: 2}
 	})), true)

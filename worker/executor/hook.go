@@ -9,8 +9,8 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
+	"shoal/core/assignment"
 	"shoal/worker/engine"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 func TestDockerRunsCommandsAroundATask(t *testing.T) {

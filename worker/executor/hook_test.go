@@ -9,10 +9,11 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 func hooked(t assignment.Task, run runspec.Spec) assignment.Task {
@@ -37,7 +38,7 @@ func (h *harness) ran() string {
 
 func TestTaskRunsOnceItsCommandsHave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake("probe")
+		fake := enginetest.NewFake("probe")
 		fake.Delay("Exec", 3*time.Second)
 		h := newHarness(t, fake)
 		first := runspec.Hook{Cmd: []string{"say", "a"}, User: "db", Privileged: true, WorkingDir: "/data", Env: []string{"A=1"}}
@@ -85,7 +86,7 @@ func TestCommandThatFailsEndsItsTask(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := newHarness(t, engine.NewFake("probe"))
+				h := newHarness(t, enginetest.NewFake("probe"))
 				h.x.Set(set(hooked(aTask("t1", taskstate.Running, c.args...), runspec.Spec{PostStart: []runspec.Hook{cmd("say", "a"), c.hook, cmd("say", "never")}})), true)
 				h.after(time.Minute)
 				h.want("t1", taskstate.Failed, c.want)
@@ -100,7 +101,7 @@ func TestCommandThatFailsEndsItsTask(t *testing.T) {
 // A daemon that ends while a command runs leaves it to the next one.
 func TestCommandsAreRunAgainIfTheirEndWasNotSeen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.fake.Delay("Exec", 3*time.Second)
 		task := hooked(aTask("t1", taskstate.Running, "serve"), runspec.Spec{PostStart: []runspec.Hook{cmd("say", "a"), cmd("say", "b")}})
 		h.x.Set(set(task), true)
@@ -131,7 +132,7 @@ func TestCommandsBeforeTheStopShareItsGracePeriod(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := newHarness(t, engine.NewFake("probe"))
+				h := newHarness(t, enginetest.NewFake("probe"))
 				task := with(hooked(aTask("t1", taskstate.Running, c.program), runspec.Spec{PreStop: c.hooks}), func(s *swarm.ContainerSpec) {
 					s.StopGracePeriod = new(5 * time.Second)
 				})
@@ -159,7 +160,7 @@ func TestCommandsBeforeTheStopShareItsGracePeriod(t *testing.T) {
 // A task that is to stop does not wait for a command of its start.
 func TestCommandThatHangsKeepsNoTaskFromStopping(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		task := hooked(aTask("t1", taskstate.Running, "serve"), runspec.Spec{PostStart: []runspec.Hook{cmd("serve")}})
 		h.x.Set(set(task), true)
 		h.after(time.Hour)

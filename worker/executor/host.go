@@ -7,7 +7,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/go-connections/nat"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 func hostConfig(spec *assignment.Spec, c *swarm.ContainerSpec, ports nat.PortMap) *container.HostConfig {

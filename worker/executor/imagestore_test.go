@@ -5,13 +5,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/taskstate"
-	"shoal/worker/engine"
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
 )
 
 func TestImageFromTheOtherStoreIsTransferredOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		other, fake := &holder{engine: engine.NewFake()}, engine.NewFake()
+		other, fake := &holder{engine: enginetest.NewFake()}, enginetest.NewFake()
 		id := other.engine.Build("shop-web")
 		fake.ContainerdStore = true
 		h := newHarnessOf(t, fake, other.fetch)
@@ -29,7 +29,7 @@ func TestImageFromTheOtherStoreIsTransferredOnce(t *testing.T) {
 func TestDockerHubReplacesOnlyItsOwnImages(t *testing.T) {
 	for _, c := range []struct{ containerd, built bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
 		synctest.Test(t, func(t *testing.T) {
-			fake := engine.NewFake()
+			fake := enginetest.NewFake()
 			fake.ContainerdStore = c.containerd
 			fake.Publish("app")
 			if c.built {

@@ -3,22 +3,19 @@ package executor
 import (
 	"cmp"
 	"context"
+	"path"
 	"slices"
-	"sync/atomic"
-	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/versions"
 
-	"shoal/api/assignment"
-	"shoal/api/stackspec"
 	"shoal/api/volumespec"
-	"shoal/internal/backoff"
-	"shoal/internal/imagevolume"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
 	"shoal/worker/executor/taskvolume"
+	"shoal/worker/imagevolume"
 )
 
 // ImageVolumes keeps an image's VOLUME from taking data out of a named mount: volume.Agent is one.
@@ -26,21 +23,13 @@ type ImageVolumes interface {
 	// MayKeep reports whether a task can safely have the overlap's directory of the mount m at the path of the VOLUME.
 	MayKeep(ctx context.Context, t assignment.Task, o imagevolume.Overlap, m mount.Mount) (bool, error)
 	// Fill gives the kept directories of a container the data of its predecessor's anonymous volumes, or what the
-	// image has there. Call it while competing writers are kept out.
+	// image has there. It also updates the files that tracked anonymous volumes have from an earlier image.
+	// Call it while competing writers are kept out.
 	Fill(ctx context.Context, t assignment.Task, containerID string) error
-	// AnonymousData returns what a container has written outside its named mounts, or nil, and whether it ever can.
-	AnonymousData(ctx context.Context, volumes []assignment.Volume, containerID string) (_ *taskstate.AnonymousData, isPossible bool, _ error)
 }
 
-const (
-	// A new container is checked often, so that the deploy that waits for it can warn.
-	earlyDataChecks      = 30
-	earlyDataCheckPeriod = time.Second
-	dataCheckPeriod      = 30 * time.Second
-
-	// keptSuffix extends the name of a container for the subpaths of its kept directories.
-	keptSuffix = "+image"
-)
+// keptSuffix extends the name of a container for the subpaths of its kept directories.
+const keptSuffix = "+image"
 
 func hasNamedMount(t assignment.Task) bool {
 	return hasMount(t, func(m mount.Mount) bool {
@@ -54,20 +43,22 @@ func (o order) hasEngineSubpaths() bool { return !versions.LessThan(o.host.apiVe
 // and records the result in a label. mounts are those of s, before subpaths became bind mounts.
 func (e *Executor) keepImageVolumes(ctx context.Context, o order, s engine.Spec, mounts []mount.Mount) error {
 	delete(s.Config.Labels, imagevolume.Label)
-	if e.cfg.ImageVolumes == nil || !hasNamedMount(o.owner) {
+	if e.cfg.ImageVolumes == nil || !hasNamedMount(o.owner) && len(o.owner.Volumes) == 0 {
 		return nil
 	}
 	image, err := e.cfg.Engine.Image(ctx, s.Config.Image)
-	if err != nil || len(image.Volumes) == 0 {
+	if err != nil {
 		return err
 	}
-	layout := imagevolume.Layout{
-		Overlaps:  imagevolume.Find(image.Volumes, mounts, s.HostConfig),
-		Temporary: o.owner.Spec.ServiceLabels[stackspec.OneOffLabel] != "",
+	layout := imagevolume.Layout{Anonymous: o.anonymousTargets()}
+	if len(image.Volumes)+len(layout.Anonymous) == 0 {
+		return nil
 	}
+	named := slices.DeleteFunc(slices.Clone(mounts), func(m mount.Mount) bool { return slices.Contains(layout.Anonymous, path.Clean(m.Target)) })
+	layout.Overlaps = imagevolume.Find(image.Volumes, named, s.HostConfig)
 	var kept []mount.Mount
 	for i, overlap := range layout.Overlaps {
-		if overlap.IsOutside() || overlap.IsBelow() && !e.canMountSubpath(o, overlap.EngineName) {
+		if overlap.IsBelow() && !e.canMountSubpath(o, overlap.EngineName) {
 			continue
 		}
 		m := mounts[slices.IndexFunc(mounts, func(m mount.Mount) bool { return m.Source == overlap.EngineName })]
@@ -89,6 +80,16 @@ func (e *Executor) keepImageVolumes(ctx context.Context, o order, s engine.Spec,
 	}
 	s.HostConfig.Mounts = slices.Concat(s.HostConfig.Mounts, kept)
 	return nil
+}
+
+// anonymousTargets returns where the container gets tracked anonymous volumes.
+func (o order) anonymousTargets() (targets []string) {
+	for _, v := range o.task.Volumes {
+		if v.Target != "" && o.role == roleMain {
+			targets = append(targets, v.Target)
+		}
+	}
+	return targets
 }
 
 // canMountSubpath is false for an old engine and a volume that only the engine mounts.
@@ -123,7 +124,7 @@ func (e *Executor) pinKept(ctx context.Context, o order, kept []mount.Mount) ([]
 func (e *Executor) fillImageVolumes(ctx context.Context, o order) error {
 	layout, _ := imagevolume.LayoutOf(o.labels)
 	hasKept := slices.ContainsFunc(layout.Overlaps, func(o imagevolume.Overlap) bool { return o.Kept })
-	if !hasKept || e.cfg.ImageVolumes == nil {
+	if !hasKept && len(layout.Anonymous) == 0 || e.cfg.ImageVolumes == nil {
 		return nil
 	}
 	release, err := e.admit(ctx, o.owner, o.id)
@@ -138,72 +139,4 @@ func (e *Executor) fillImageVolumes(ctx context.Context, o order) error {
 		return nil
 	}
 	return e.cfg.TaskVolumes.Bind(ctx, o.taskID, o.name+keptSuffix)
-}
-
-// dataCheck looks for data in the anonymous volumes of a running container.
-type dataCheck struct {
-	cancel context.CancelFunc
-	result atomic.Pointer[dataResult] // nil once it has been taken
-}
-
-type dataResult struct{ data *taskstate.AnonymousData }
-
-// syncDataCheck runs the check while the main container does, and reports its results.
-func (e *Executor) syncDataCheck(ctx context.Context, t *task) {
-	m := t.main
-	isWanted := e.cfg.ImageVolumes != nil && running(m.container) && hasNamedMount(m.task) && !t.status.State.Terminal()
-	switch {
-	case !isWanted && t.dataCheck != nil:
-		t.dataCheck.cancel()
-		t.dataCheck = nil
-	case isWanted && t.dataCheck == nil:
-		ctx, cancel := context.WithCancel(ctx)
-		check := &dataCheck{cancel: cancel}
-		t.dataCheck = check
-		key := m.memberKey
-		volumes := m.task.Volumes
-		id := m.container.ID
-		e.steps.Go(func() error {
-			e.checkData(ctx, volumes, id, func(data *taskstate.AnonymousData) {
-				check.result.Store(&dataResult{data})
-				e.inbox.touch(key)
-			})
-			return nil
-		})
-	case isWanted:
-		result := t.dataCheck.result.Swap(nil)
-		// Data is reported again and again, because managers drop it until the cluster has feature level 4.
-		if result != nil && (result.data != nil || t.status.Anonymous != nil) {
-			t.status.Anonymous = result.data
-			e.cfg.Report(m.taskID, t.published())
-		}
-	}
-}
-
-// checkData reports a result once two checks in a row agree, because a starting application writes in any order.
-func (e *Executor) checkData(ctx context.Context, volumes []assignment.Volume, id string, report func(*taskstate.AnonymousData)) {
-	var last *taskstate.AnonymousData
-	var reported *dataResult
-	for i := 0; ; i++ {
-		data, isPossible, err := e.cfg.ImageVolumes.AnonymousData(ctx, volumes, id)
-		if err == nil && !isPossible {
-			return
-		}
-		isConfirmed := err == nil && i > 0 && data.Equal(last)
-		isNews := reported == nil || !data.Equal(reported.data)
-		if isConfirmed && (isNews || data != nil && i >= earlyDataChecks) {
-			reported = &dataResult{data}
-			report(data)
-		}
-		if err == nil {
-			last = data
-		}
-		period := dataCheckPeriod
-		if i < earlyDataChecks || !isConfirmed && err == nil {
-			period = earlyDataCheckPeriod
-		}
-		if backoff.Pause(ctx, period) != nil {
-			return
-		}
-	}
 }

@@ -3,7 +3,7 @@ package executor
 import (
 	"sync"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/internal/wakeup"
 	"shoal/worker/engine"
 )

@@ -6,9 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"shoal/api/assignment"
-	"shoal/internal/restartpolicy"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 )
 
 // Without a session nobody replaces a task that has ended, so the node runs it again: with new containers,
@@ -89,14 +88,15 @@ func (t *task) assignment() assignment.Task {
 	a := t.main.task
 	a.Desired = t.desired
 	a.Status = t.status
+	a.Status.Storage = t.storage
 	return a
 }
 
 func (t *task) planRestart(now time.Time) *plannedRestart {
 	a := t.assignment()
-	hasCrashed := t.status.State == taskstate.Failed && t.status.At.Sub(t.restartedAt) < restartpolicy.QuickRun
+	hasCrashed := t.status.State == taskstate.Failed && t.status.At.Sub(t.restartedAt) < taskstate.QuickRun
 	isQuick := hasCrashed || t.status.State == taskstate.Rejected
-	history, delay := restartpolicy.Next(a.Spec.Task.RestartPolicy, historyOf(a), isQuick, now.UTC().Round(0))
+	history, delay := taskstate.NextRestart(a.Spec.Task.RestartPolicy, historyOf(a), isQuick, now.UTC().Round(0))
 	elapsed := max(now.Sub(t.status.At), 0) // the clock may be behind after a reboot
 	return &plannedRestart{at: now.Add(delay - min(elapsed, delay)), history: history}
 }
@@ -138,6 +138,7 @@ func (t *task) isRestartedLocally() bool { return t.restarted != nil && t.restar
 // one is starting, it is running but not ready.
 func (t *task) published() taskstate.Status {
 	s := t.status
+	s.Storage = t.storage
 	if t.isRestartedLocally() && s.State < taskstate.Running {
 		s.NotReady = "restarted by its node: " + cmp.Or(s.Err, s.Message)
 		s.State = taskstate.Running

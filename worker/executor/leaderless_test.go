@@ -9,17 +9,18 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
 	"shoal/api/volumespec"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 // runUnmanaged starts a task, and then loses the session.
 func runUnmanaged(t *testing.T, a assignment.Task) *harness {
 	t.Helper()
-	fake := engine.NewFake()
+	fake := enginetest.NewFake()
 	fake.Publish("probe")
 	h := newHarness(t, fake)
 	h.x.Set(set(a), true)

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/taskstate"
-	"shoal/worker/engine"
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
 )
 
 // logBuffer keeps what is logged, for a test that reads it meanwhile.
@@ -34,7 +34,7 @@ func (b *logBuffer) count(part string) int {
 
 func TestEngineThatIsAwayIsSaidOncePerAbsence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake("probe")
+		fake := enginetest.NewFake("probe")
 		fake.Down(true) // before the daemon starts
 		var log logBuffer
 		x, err := New(Config{

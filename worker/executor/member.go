@@ -12,12 +12,12 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
 	"shoal/api/imagespec"
 	"shoal/api/runspec"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/backoff"
-	"shoal/internal/pin"
-	"shoal/internal/taskstate"
+	"shoal/internal/docker/pin"
 	"shoal/worker/engine"
 )
 
@@ -100,7 +100,7 @@ func (m *member) update(a assignment.Task, now time.Time) bool {
 	withdrawn := a.Withdrawn && !m.task.Withdrawn
 	hasOtherRoutes := a.RouteGeneration != m.task.RouteGeneration || !slices.Equal(a.PortChecks, m.task.PortChecks) ||
 		!slices.EqualFunc(a.Requests, m.task.Requests, sameRequest)
-	changed := a.Desired > m.task.Desired || withdrawn || hasOtherRoutes
+	changed := a.Desired > m.task.Desired || withdrawn || hasOtherRoutes || len(a.Volumes) != len(m.task.Volumes)
 	if a.Desired >= taskstate.Shutdown && m.stopBy.IsZero() {
 		m.stopBy = now.Add(withdrawTime + a.DrainTime)
 	}

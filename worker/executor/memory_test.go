@@ -7,8 +7,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 func TestKillOfATaskWithAMemoryLimit(t *testing.T) {
@@ -29,7 +30,7 @@ func TestKillOfATaskWithAMemoryLimit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h, task := newHarness(t, engine.NewFake("probe")), aTask("t1", taskstate.Running, "ignore")
+				h, task := newHarness(t, enginetest.NewFake("probe")), aTask("t1", taskstate.Running, "ignore")
 				task.Spec.Task.Resources = &swarm.ResourceRequirements{Limits: &swarm.Limit{MemoryBytes: 24 << 20}}
 				h.x.Set(set(task), true)
 				h.after(0)

@@ -9,8 +9,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/core/taskstate"
 	"shoal/internal/backoff"
-	"shoal/internal/taskstate"
 	"shoal/overlay"
 	"shoal/overlay/sandbox"
 	"shoal/worker/engine"

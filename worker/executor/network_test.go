@@ -14,10 +14,11 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/overlay"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 // stubNetwork attaches every task to the same networks.
@@ -38,12 +39,12 @@ func (s *stubNetwork) Attach(context.Context, assignment.Task) (engine.Attachmen
 // onNetworks is a harness with an overlay and the gateway network.
 func onNetworks(t *testing.T) (*harness, *stubNetwork) {
 	t.Helper()
-	fake := engine.NewFake("probe")
+	fake := enginetest.NewFake("probe")
 	n := testNetworks(t, fake)
 	return newHarnessOn(t, fake, n), n
 }
 
-func testNetworks(t *testing.T, fake *engine.Fake) *stubNetwork {
+func testNetworks(t *testing.T, fake *enginetest.Fake) *stubNetwork {
 	t.Helper()
 	make := func(name, subnet string) string {
 		p := netip.MustParsePrefix(subnet)
@@ -102,7 +103,7 @@ func TestTaskRunsOnItsNetworks(t *testing.T) {
 
 func TestTaskOnNetworksThatAreNotThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.x.Set(set(networked("t1", taskstate.Running)), true)
 		h.after(0)
 		h.want("t1", taskstate.Rejected, "network web is not available on this node")

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
 )
 

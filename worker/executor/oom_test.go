@@ -5,13 +5,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/taskstate"
-	"shoal/worker/engine"
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
 )
 
 func TestKilledChildrenAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.x.Set(set(aTask("a", taskstate.Running)), true)
 		h.after(time.Second)
 		container := h.containers()[0]

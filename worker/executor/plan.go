@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/api/stackspec"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/overlay"
 	"shoal/worker/engine"
-	"shoal/worker/executor/internal/portcheck"
 	"shoal/worker/probe"
 )
 
@@ -44,7 +44,7 @@ type known struct {
 	files      bool              // it may have files: secrets and configs
 	greeted    bool              // the commands that follow on its start have been run
 	probed     probe.Status      // combined status of its probes
-	portStatus portcheck.Status  // of the ports of its task's routes
+	portStatus probe.PortStatus  // of the ports of its task's routes
 	unchecked  bool              // one of those ports has not accepted a connection yet
 	// stopBy is when it is stopped even if not all nodes have withdrawn it, or, if
 	// they have, when nothing can be under way to it any more; zero until it is to
@@ -184,10 +184,10 @@ func exited(k known, now time.Time) taskstate.Status {
 		s.Err = assignment.MessageLeaseEnded
 		return s
 	}
-	if c.ExitCode == 0 && !stopped {
+	if c.ExitCode == 0 && !stopped && !mayHaveBeenStopped(k) {
 		return enter(k, taskstate.Complete, "finished", now)
 	}
-	if !stopped && k.task.Job && interrupted(k) {
+	if !stopped && (c.ExitCode == 0 || k.task.Job && interrupted(k)) {
 		s := enter(k, taskstate.Shutdown, "shutdown", now)
 		s.Err = fmt.Sprintf("interrupted by a restart of the host or its Docker Engine (exit code %d)", c.ExitCode)
 		return s
@@ -237,6 +237,13 @@ func interrupted(k known) bool {
 	return k.container.Signaled() && (!k.watched || k.container.EngineStopping)
 }
 
+// mayHaveBeenStopped is for a service that runs once by default. It may be a server, and many of them
+// exit with 0 when their host or engine stops.
+func mayHaveBeenStopped(k known) bool {
+	isUndeclared := k.task.Spec != nil && k.task.Spec.ServiceLabels[stackspec.RunOnceLabel] != ""
+	return isUndeclared && (!k.watched || k.container.EngineStopping)
+}
+
 // enter is the status of a task that has come to state, with what is seen of
 // its container. A task never goes back: one that is further stays there.
 func enter(k known, state taskstate.State, message string, now time.Time) taskstate.Status {
@@ -270,7 +277,7 @@ func broken(s taskstate.Status, err error, now time.Time) taskstate.Status {
 }
 
 // same reports whether there is nothing new in b for those who know a. A reason changes only
-// with its text, and managers below feature level 3 return a status without it.
+// with its text.
 func same(a, b taskstate.Status) bool {
 	return a.State == b.State && a.Message == b.Message && a.Err == b.Err && a.ContainerID == b.ContainerID && a.NotReady == b.NotReady &&
 		a.Container == b.Container && a.PID == b.PID && a.ExitCode == b.ExitCode && slices.Equal(a.Ports, b.Ports) && slices.Equal(a.Addrs, b.Addrs) &&

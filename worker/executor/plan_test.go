@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
 )
 
@@ -26,11 +26,16 @@ func TestNext(t *testing.T) {
 	to := func(s taskstate.State, message, err string, c *engine.Container) taskstate.Status {
 		st := taskstate.Status{State: s, At: now, Message: message, Err: err}
 		if err != "" {
-			st.Reason = max(st.Cause(), taskstate.ReasonError)
+			st.Reason = taskstate.ReasonError
 		}
 		if c != nil {
 			st.ContainerID, st.PID, st.ExitCode = c.ID, c.PID, c.ExitCode
 		}
+		return st
+	}
+	failed := func(reason taskstate.Reason, message, err string, c *engine.Container) taskstate.Status {
+		st := to(taskstate.Failed, message, err, c)
+		st.Reason = reason
 		return st
 	}
 	for _, c := range []struct {
@@ -57,10 +62,10 @@ func TestNext(t *testing.T) {
 		{"waits for health", taskstate.Running, taskstate.Ready, runs(engine.Starting), false, false, step{status: to(taskstate.Starting, "starting", "", runs("")), op: none}},
 		{"stops the unhealthy", taskstate.Running, taskstate.Running, runs(engine.Unhealthy), false, false, step{status: is(taskstate.Running), op: stop}},
 		{"completes", taskstate.Running, taskstate.Running, ended(0), false, false, step{status: to(taskstate.Complete, "finished", "", ended(0)), op: none}},
-		{"fails", taskstate.Running, taskstate.Running, ended(3), false, false, step{status: to(taskstate.Failed, "started", "task: non-zero exit (3)", ended(3)), op: none}},
-		{"fails at once", taskstate.Running, taskstate.Starting, ended(1), false, false, step{status: to(taskstate.Failed, "started", "task: non-zero exit (1)", ended(1)), op: none}},
-		{"fails for its health", taskstate.Running, taskstate.Running, ended(0), false, true, step{status: to(taskstate.Failed, "started", "dockerexec: unhealthy container", ended(0)), op: none}},
-		{"fails before it was healthy", taskstate.Running, taskstate.Starting, ended(137), false, true, step{status: to(taskstate.Failed, "starting", "task: non-zero exit (137): dockerexec: unhealthy container", ended(137)), op: none}},
+		{"fails", taskstate.Running, taskstate.Running, ended(3), false, false, step{status: failed(taskstate.ReasonExited, "started", "task: non-zero exit (3)", ended(3)), op: none}},
+		{"fails at once", taskstate.Running, taskstate.Starting, ended(1), false, false, step{status: failed(taskstate.ReasonExited, "started", "task: non-zero exit (1)", ended(1)), op: none}},
+		{"fails for its health", taskstate.Running, taskstate.Running, ended(0), false, true, step{status: failed(taskstate.ReasonUnhealthy, "started", "dockerexec: unhealthy container", ended(0)), op: none}},
+		{"fails before it was healthy", taskstate.Running, taskstate.Starting, ended(137), false, true, step{status: failed(taskstate.ReasonUnhealthy, "starting", "task: non-zero exit (137): dockerexec: unhealthy container", ended(137)), op: none}},
 		{"is destroyed", taskstate.Running, taskstate.Running, nil, false, false, step{status: to(taskstate.Failed, "", "dockerexec: container destroyed", nil), op: none}},
 		{"is being destroyed", taskstate.Running, taskstate.Running, removing, false, false, step{status: to(taskstate.Failed, "", "dockerexec: container destroyed", removing), op: none}},
 		{"stays failed", taskstate.Running, taskstate.Failed, ended(3), false, false, step{status: is(taskstate.Failed), op: none}},

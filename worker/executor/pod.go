@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
 )
 

@@ -13,10 +13,11 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 func further(name string, args ...string) runspec.Container {
@@ -68,7 +69,7 @@ func (h *harness) kill(name string, code int) {
 
 func TestContainersOfATaskStartInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		task := podTask(taskstate.Ready, []runspec.Container{further("a", "exit", "0"), further("b", "serve")}, []runspec.Container{further("proxy", "serve")})
 		h.x.Set(set(task), true)
 		h.after(time.Minute)
@@ -123,7 +124,7 @@ func TestContainersOfATaskEndTogether(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := newHarness(t, engine.NewFake("probe"))
+				h := newHarness(t, enginetest.NewFake("probe"))
 				task := podTask(c.desired, nil, []runspec.Container{further("proxy", "serve"), further("slow", "ignore")})
 				h.x.Set(set(task), true)
 				h.after(time.Second)
@@ -160,7 +161,7 @@ func TestInitContainerEndsTheTask(t *testing.T) {
 		{further("a", "serve"), taskstate.Shutdown, ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			h := newHarness(t, engine.NewFake("probe"))
+			h := newHarness(t, enginetest.NewFake("probe"))
 			// Containers are prepared in parallel. The failing pull must end after b is created, or it cancels that.
 			h.fake.Delay("Pull", 100*time.Millisecond)
 			task := podTask(taskstate.Running, []runspec.Container{c.init, further("b", "exit", "0")}, nil)
@@ -181,7 +182,7 @@ func TestInitContainerEndsTheTask(t *testing.T) {
 
 func TestSidecarProbes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		proxy := further("proxy", "serve")
 		proxy.Probes = &runspec.Probes{Readiness: execProbe("ok")}
 		task := podTask(taskstate.Running, nil, []runspec.Container{proxy})
@@ -202,7 +203,7 @@ func TestSidecarProbes(t *testing.T) {
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		proxy := further("proxy", "serve")
 		proxy.Probes = &runspec.Probes{Liveness: execProbe("exit", "1")}
 		h.x.Set(set(podTask(taskstate.Running, nil, []runspec.Container{proxy})), true)
@@ -238,7 +239,7 @@ func (v *busyVolumes) Admit(_ context.Context, _ []assignment.Volume, name strin
 
 func TestInitContainersWaitForOtherWriters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h, volumes := newHarness(t, engine.NewFake("probe")), &busyVolumes{}
+		h, volumes := newHarness(t, enginetest.NewFake("probe")), &busyVolumes{}
 		h.after(time.Second)
 		volumes.busy.Store(true)
 		h.x.cfg.Volumes = volumes
@@ -272,33 +273,28 @@ func TestFurtherContainersRunTheVersionOfTheMainImage(t *testing.T) {
 	}
 }
 
-func TestOutcomeIsRecoveredFromTheReasonOrFromAnOlderStatus(t *testing.T) {
-	for name, change := range map[string]func(*taskstate.Status){
-		"reworded":     func(s *taskstate.Status) { s.Message = "other words" },
-		"older worker": func(s *taskstate.Status) { s.Reason, s.Stopping = taskstate.NoReason, false },
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			h := newHarness(t, engine.NewFake("probe"))
-			task := podTask(taskstate.Running, nil, []runspec.Container{further("proxy", "serve"), further("slow", "ignore")})
-			h.x.Set(set(task), true)
-			h.after(time.Second)
-			h.fake.Kill(h.container("proxy").ID, 137, true)
-			h.after(time.Second)
-			task.Status = h.last("t1")
-			change(&task.Status)
-			h.halt()
-			h.boot()
-			h.x.Set(set(task), true)
-			h.after(time.Minute)
-			if s := h.last("t1"); s.State != taskstate.Failed || s.Reason != taskstate.ReasonOOM || s.Container != "proxy" || s.Stopping {
-				t.Errorf("%s: %+v", name, s)
-			}
-			h.x.Set(nil, true)
-			h.after(time.Minute)
-			h.halt()
-			if len(h.x.tasks)+len(h.containers()) > 0 {
-				t.Errorf("%s: %d tasks and %d containers are left", name, len(h.x.tasks), len(h.containers()))
-			}
-		})
-	}
+func TestOutcomeIsRecoveredFromTheReason(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHarness(t, enginetest.NewFake("probe"))
+		task := podTask(taskstate.Running, nil, []runspec.Container{further("proxy", "serve"), further("slow", "ignore")})
+		h.x.Set(set(task), true)
+		h.after(time.Second)
+		h.fake.Kill(h.container("proxy").ID, 137, true)
+		h.after(time.Second)
+		task.Status = h.last("t1")
+		task.Status.Message = "other words"
+		h.halt()
+		h.boot()
+		h.x.Set(set(task), true)
+		h.after(time.Minute)
+		if s := h.last("t1"); s.State != taskstate.Failed || s.Reason != taskstate.ReasonOOM || s.Container != "proxy" || s.Stopping {
+			t.Errorf("%+v", s)
+		}
+		h.x.Set(nil, true)
+		h.after(time.Minute)
+		h.halt()
+		if len(h.x.tasks)+len(h.containers()) > 0 {
+			t.Errorf("%d tasks and %d containers are left", len(h.x.tasks), len(h.containers()))
+		}
+	})
 }

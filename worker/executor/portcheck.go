@@ -11,12 +11,12 @@ import (
 
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/api/assignment"
-	"shoal/internal/listeners"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/internal/host/hostinfo"
 	"shoal/overlay"
 	"shoal/worker/engine"
-	"shoal/worker/executor/internal/portcheck"
+	"shoal/worker/probe"
 )
 
 // routePorts is what is known of the ports that a task's routes use.
@@ -27,7 +27,7 @@ type routePorts struct {
 	// While a check runs:
 	pending  []assignment.PortCheck
 	requests []assignment.RouteRequest
-	status   *atomic.Pointer[portcheck.Status]
+	status   *atomic.Pointer[probe.PortStatus]
 	cancel   context.CancelFunc
 }
 
@@ -58,7 +58,7 @@ func (e *Executor) syncPortCheck(ctx context.Context, m *member) {
 			p.pass(m.task.PortChecks)
 		}
 	}
-	if p.status != nil && *p.status.Load() == (portcheck.Status{}) {
+	if p.status != nil && *p.status.Load() == (probe.PortStatus{}) {
 		p.pass(p.pending)
 	}
 	pending := m.uncheckedPorts()
@@ -71,7 +71,7 @@ func (e *Executor) syncPortCheck(ctx context.Context, m *member) {
 		p.stop()
 		e.startPortCheck(ctx, m, pending)
 	}
-	m.portStatus = portcheck.Status{}
+	m.portStatus = probe.PortStatus{}
 	if p.status != nil {
 		m.portStatus = *p.status.Load()
 	}
@@ -148,7 +148,7 @@ func (e *Executor) startPortCheck(ctx context.Context, m *member, ports []assign
 	pid := m.container.PID
 	assigned := m.task
 	started := m.status.State == taskstate.Running
-	check := portcheck.Check{
+	check := probe.PortCheck{
 		Ports: ports, Addr: m.owner.meshAddr(), Started: started,
 		Replacement: !started && !m.task.NewRelease, Published: m.task.PublishedPorts,
 		Stateful: hasWritableMount(assigned), NewVolumes: newVolumes(assigned), Requests: m.expectedRequests(), Send: e.cfg.SendRequest,
@@ -158,7 +158,7 @@ func (e *Executor) startPortCheck(ctx context.Context, m *member, ports []assign
 	if !started && !m.owner.isRestartedLocally() {
 		check.WarmUp = assigned.WarmUp
 	}
-	status := new(atomic.Pointer[portcheck.Status])
+	status := new(atomic.Pointer[probe.PortStatus])
 	status.Store(new(check.Waiting()))
 	ctx, cancel := context.WithCancel(ctx)
 	m.ports.pending = ports
@@ -166,7 +166,7 @@ func (e *Executor) startPortCheck(ctx context.Context, m *member, ports []assign
 	m.ports.status = status
 	m.ports.cancel = cancel
 	e.steps.Go(func() error {
-		check.Run(ctx, func(s portcheck.Status) {
+		check.Run(ctx, func(s probe.PortStatus) {
 			status.Store(&s)
 			e.inbox.touch(m.memberKey)
 		})
@@ -175,7 +175,7 @@ func (e *Executor) startPortCheck(ctx context.Context, m *member, ports []assign
 }
 
 func listenersOf(pid int) (addrs []netip.AddrPort) {
-	sockets, _ := listeners.ListOf(pid, "tcp") // it fails if the process has exited, which the engine reports
+	sockets, _ := hostinfo.ListenersOf(pid, "tcp") // it fails if the process has exited, which the engine reports
 	for _, s := range sockets {
 		addrs = append(addrs, s.Addr)
 	}

@@ -10,16 +10,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
-	"shoal/worker/engine"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
 )
 
 // withPortChecks returns a harness, and the set of ports on which its tasks listen.
 func withPortChecks(t *testing.T) (*harness, *sync.Map) {
 	t.Helper()
-	fake := engine.NewFake("probe")
+	fake := enginetest.NewFake("probe")
 	open := &sync.Map{}
 	h := &harness{t: t, fake: fake, net: testNetworks(t, fake), seen: map[string][]taskstate.Status{}}
 	h.dial = func(_ context.Context, _ assignment.Task, to netip.AddrPort) error {

@@ -6,9 +6,9 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/worker/executor/internal/pull"
+	"shoal/core/assignment"
+	"shoal/worker/executor/pull"
 )
 
 // Prepull pulls an image unless the node has it. A task that needs the image meanwhile shares the pull.

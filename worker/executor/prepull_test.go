@@ -10,15 +10,15 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
-	"shoal/worker/engine"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
 )
 
 func TestTaskContinuesACancelledPrepull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake()
+		fake := enginetest.NewFake()
 		fake.Publish("reg.example/app")
 		fake.Delay("Pull", 10*time.Second)
 		h := newHarness(t, fake)
@@ -40,7 +40,7 @@ func TestTaskContinuesACancelledPrepull(t *testing.T) {
 
 func TestPrepullsDoNotDelayTasks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake()
+		fake := enginetest.NewFake()
 		fake.Publish("reg.example/app")
 		fake.Delay("Pull", 10*time.Second)
 		h := newHarness(t, fake)
@@ -56,7 +56,7 @@ func TestPrepullsDoNotDelayTasks(t *testing.T) {
 
 func TestPrepullWithPolicyNeverOnlyLooks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake()
+		fake := enginetest.NewFake()
 		fake.Publish("reg.example/app")
 		h := newHarness(t, fake)
 		lookup := assignment.Prepull{Image: "reg.example/app", Policy: runspec.PullNever}

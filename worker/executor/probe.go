@@ -9,9 +9,9 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
 	"shoal/worker/probe"
 )
@@ -89,7 +89,7 @@ func (e *Executor) startProber(ctx context.Context, m *member, probes *runspec.P
 	}
 	if m.status.State == taskstate.Running {
 		cfg.StartedAt = m.status.At
-		cfg.Resume = &probe.Status{NotReady: m.status.NotReady, Reason: m.status.Cause(), UpdateLast: m.status.UpdateLast}
+		cfg.Resume = &probe.Status{NotReady: m.status.NotReady, Reason: m.status.Reason, UpdateLast: m.status.UpdateLast}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	p := &prober{Prober: probe.New(cfg), pid: c.PID, stop: cancel}

@@ -9,14 +9,15 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 func probedTask(probes runspec.Probes) assignment.Task {
-	return hooked(aTask("t1", taskstate.Running, "serve"), runspec.Spec{Features: runspec.Features{Probes: &probes}})
+	return hooked(aTask("t1", taskstate.Running, "serve"), runspec.Spec{Probes: &probes})
 }
 
 func execProbe(command ...string) *runspec.Probe {
@@ -39,7 +40,7 @@ func (h *harness) reports() int {
 func TestReadinessSurvivesDaemonRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timedOut = "readiness probe failed: timed out after 500ms"
-		fake := engine.NewFake("probe")
+		fake := enginetest.NewFake("probe")
 		fake.Delay("Exec", time.Second)
 		h := newHarness(t, fake)
 		task := probedTask(runspec.Probes{Readiness: execProbe("ok")})
@@ -85,7 +86,7 @@ func TestUpdateOrderSurvivesADaemonRestart(t *testing.T) {
 	sidecar := runspec.Container{Name: "agent", Spec: swarm.ContainerSpec{Image: "probe", Command: []string{"serve"}}, Features: probed}
 	for name, run := range map[string]runspec.Spec{"main container": {Features: probed}, "sidecar": {Sidecars: []runspec.Container{sidecar}}} {
 		synctest.Test(t, func(t *testing.T) {
-			fake := engine.NewFake("probe")
+			fake := enginetest.NewFake("probe")
 			h := newHarness(t, fake)
 			task := hooked(aTask("t1", taskstate.Running, "serve"), run)
 			h.x.Set(set(task), true)
@@ -119,7 +120,7 @@ func TestFailedProbeFailsTheTask(t *testing.T) {
 	failing := execProbe("say", "secret", "exit", "3")
 	for kind, probes := range map[string]runspec.Probes{"startup": {Startup: failing}, "liveness": {Liveness: failing}} {
 		synctest.Test(t, func(t *testing.T) {
-			h := newHarness(t, engine.NewFake("probe"))
+			h := newHarness(t, enginetest.NewFake("probe"))
 			h.x.Set(set(probedTask(probes)), true)
 			h.after(time.Minute)
 			h.want("t1", taskstate.Failed, kind+" probe failed: command exited with code 3")
@@ -132,7 +133,7 @@ func TestFailedProbeFailsTheTask(t *testing.T) {
 
 func TestProbesAndHealthCheckMustBothPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.x.Set(set(with(probedTask(runspec.Probes{Readiness: execProbe("ok")}), func(c *swarm.ContainerSpec) {
 			c.Healthcheck = &container.HealthConfig{Test: []string{"CMD", "ok"}, Interval: 8 * time.Second}
 		})), true)
@@ -145,7 +146,7 @@ func TestProbesAndHealthCheckMustBothPass(t *testing.T) {
 
 func TestEngineErrorIsNotAProbeFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake("probe")
+		fake := enginetest.NewFake("probe")
 		h := newHarness(t, fake)
 		h.x.Set(set(probedTask(runspec.Probes{Readiness: execProbe("ok"), Liveness: execProbe("ok")})), true)
 		h.after(time.Second)

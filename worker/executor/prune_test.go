@@ -7,7 +7,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 func TestPrunedTaskIsCreatedAgainOnce(t *testing.T) {

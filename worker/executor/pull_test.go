@@ -9,11 +9,11 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
-	"shoal/worker/engine"
-	"shoal/worker/executor/internal/pull"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
+	"shoal/worker/executor/pull"
 )
 
 func imageTask(id, image, auth string) assignment.Task {
@@ -43,7 +43,7 @@ func TestWhenImagesArePulled(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				fake := engine.NewFake(c.local)
+				fake := enginetest.NewFake(c.local)
 				fake.Publish(c.remote)
 				h := newHarness(t, fake)
 				h.x.Set(set(imageTask("t1", c.image, "")), true)
@@ -78,7 +78,7 @@ func TestPullPolicies(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				fake := engine.NewFake(c.local)
+				fake := enginetest.NewFake(c.local)
 				fake.Publish(c.remote)
 				h := newHarness(t, fake)
 				task := imageTask("t1", "reg.example/app", "")
@@ -95,7 +95,7 @@ func TestPullPolicies(t *testing.T) {
 
 func TestImageIDIsNotPulled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake("app")
+		fake := enginetest.NewFake("app")
 		img, err := fake.Image(t.Context(), "app")
 		if err != nil {
 			t.Fatal(err)
@@ -112,7 +112,7 @@ func TestImageIDIsNotPulled(t *testing.T) {
 
 func TestPullErrorIsTheReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake())
+		h := newHarness(t, enginetest.NewFake())
 		h.x.Set(set(imageTask("t1", "reg.example/app", "")), true)
 		h.after(0)
 		if got := h.last("t1"); !strings.Contains(got.Err, "pull access denied for reg.example/app") {
@@ -123,7 +123,7 @@ func TestPullErrorIsTheReason(t *testing.T) {
 
 func TestDeafRegistryIsLeftAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake("reg.example/app", "reg.example/tool")
+		fake := enginetest.NewFake("reg.example/app", "reg.example/tool")
 		fake.Delay("Pull", time.Hour)
 		h := newHarness(t, fake)
 		h.x.Set(set(imageTask("t1", "reg.example/app", "")), false)
@@ -141,7 +141,7 @@ func TestDeafRegistryIsLeftAlone(t *testing.T) {
 
 func TestManyTasksPullOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake()
+		fake := enginetest.NewFake()
 		fake.Publish("reg.example/app")
 		fake.Delay("Pull", time.Second)
 		h := newHarness(t, fake)

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/taskstate"
-	"shoal/worker/engine"
-	"shoal/worker/executor/internal/pull"
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
+	"shoal/worker/executor/pull"
 )
 
 // Words of Docker Engines and registries.
@@ -22,7 +22,7 @@ const (
 func TestBusyRegistryIsAskedAgain(t *testing.T) {
 	pinned := "reg.example/app@sha256:" + strings.Repeat("a", 64)
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake()
+		fake := enginetest.NewFake()
 		fake.Publish(pinned)
 		fake.Fail("Pull", 3, errors.New(tooMany))
 		h := newHarness(t, fake)
@@ -42,7 +42,7 @@ func TestBusyRegistryIsAskedAgain(t *testing.T) {
 
 func TestBusyRegistryIsLeftAloneMoreAndMore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake()
+		fake := enginetest.NewFake()
 		fake.Fail("Pull", -1, errors.New("received unexpected HTTP status: 503 Service Unavailable"))
 		h := newHarness(t, fake)
 		h.x.Set(set(imageTask("t1", "reg.example/app", "")), true)
@@ -59,7 +59,7 @@ func TestBusyRegistryIsLeftAloneMoreAndMore(t *testing.T) {
 
 func TestBusyRegistryDoesNotKeepWhatIsHere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake("reg.example/app")
+		fake := enginetest.NewFake("reg.example/app")
 		fake.Fail("Pull", -1, errors.New(tooMany))
 		h := newHarness(t, fake)
 		h.x.Set(set(imageTask("t1", "reg.example/app", "")), true)
@@ -79,7 +79,7 @@ func TestRefusedCredentialsEndTheTaskWithWhatToDo(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				fake := engine.NewFake()
+				fake := enginetest.NewFake()
 				fake.Fail("Pull", -1, errors.New(c.said))
 				h := newHarness(t, fake)
 				h.x.Set(set(imageTask("t1", c.image, c.auth)), true)
@@ -98,7 +98,7 @@ func TestRefusedCredentialsEndTheTaskWithWhatToDo(t *testing.T) {
 
 func TestANodeWaitsForItsTurnToPull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake("reg.example/here")
+		fake := enginetest.NewFake("reg.example/here")
 		fake.Publish("reg.example/app")
 		fake.Publish("reg.example/here")
 		h := newHarness(t, fake)
@@ -123,7 +123,7 @@ func TestANodeWaitsForItsTurnToPull(t *testing.T) {
 
 func TestWithoutAWordANodePullsInTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake()
+		fake := enginetest.NewFake()
 		fake.Publish("reg.example/app")
 		h := newHarness(t, fake)
 		held := imageTask("t1", "reg.example/app", "")
@@ -138,7 +138,7 @@ func TestWithoutAWordANodePullsInTheEnd(t *testing.T) {
 
 func TestATaskThatWaitsForItsTurnCanBeStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake())
+		h := newHarness(t, enginetest.NewFake())
 		held := imageTask("t1", "reg.example/app", "")
 		held.Hold = true
 		h.x.Set(set(held), true)

@@ -10,7 +10,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
 )
 

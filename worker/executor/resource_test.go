@@ -9,10 +9,11 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 func gpuTask(id string, gpus ...string) assignment.Task {
@@ -25,7 +26,7 @@ func gpuTask(id string, gpus ...string) assignment.Task {
 
 func TestNamedResourceWaitsForAForgottenContainer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.x.Set(set(gpuTask("old", "a")), true)
 		h.after(time.Second)
 		h.halt()
@@ -48,7 +49,7 @@ func TestContainersOfATaskDivideItsGPUs(t *testing.T) {
 	for r, want := range map[role]string{roleInit: "a", roleMain: "a", roleSidecar: "b"} {
 		s := engine.Spec{Config: &container.Config{Labels: map[string]string{}}, HostConfig: &container.HostConfig{}}
 		s.HostConfig.DeviceRequests = one.DeviceRequests
-		order{owner: task, role: r, memberKey: memberKey{name: string(r)}}.assignResources(&s)
+		order{owner: task, role: r, name: string(r)}.assignResources(&s)
 		if got := s.HostConfig.DeviceRequests; len(got) != 1 || strings.Join(got[0].DeviceIDs, ",") != want {
 			t.Errorf("%q has %+v, want GPU %s", r, got, want)
 		}

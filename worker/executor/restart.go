@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
 	"shoal/worker/probe"
 )

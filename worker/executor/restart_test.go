@@ -10,10 +10,11 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 // inPod tests a pod with the early sidecar "proxy", the init container "setup" and the sidecar "other".
@@ -23,7 +24,7 @@ func inPod(t *testing.T, want taskstate.State, test func(*harness, assignment.Ta
 		proxy.Probes = &runspec.Probes{Startup: &runspec.Probe{Exec: []string{"ok"}, InitialDelay: 3 * time.Second}}
 		task := podTask(want, []runspec.Container{further("setup", "exit", "0")}, []runspec.Container{proxy, further("other", "ignore")})
 		task.Job, task.Spec.Run.Pod, task.Spec.Run.StartOrder = want == taskstate.Complete, true, []string{"proxy", "setup"}
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.x.Set(set(task), true)
 		h.after(time.Second)
 		h.wantStates(map[string]engine.State{pauseName: engine.Running, "proxy": engine.Running, "setup": engine.Created, "": engine.Created})
@@ -116,7 +117,7 @@ func TestCrashLoopFailsTheTask(t *testing.T) {
 
 func TestSidecarIsRestartedWhileTheMainContainerStarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		task := podTask(taskstate.Running, nil, []runspec.Container{further("exporter", "exit", "1")})
 		task.Spec.Run.Pod = true
 		task.Spec.Run.Probes = &runspec.Probes{Startup: &runspec.Probe{Exec: []string{"ok"}, InitialDelay: 5 * time.Minute}}
@@ -153,7 +154,7 @@ func TestPodFailsInsteadOfRestarting(t *testing.T) {
 
 func TestLivenessRestartsTheOnlyContainerOfAPod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		task := probedTask(runspec.Probes{Liveness: &runspec.Probe{Exec: []string{"exit", "1"}, InitialDelay: time.Minute, FailureThreshold: 1}})
 		task.Spec.Run.Pod = true
 		h.x.Set(set(task), true)
@@ -189,7 +190,7 @@ func TestAllContainersOfAJobCount(t *testing.T) {
 
 func TestCapacityOfTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		task := podTask(taskstate.Running, nil, nil)
 		task.Spec.Run.Env = []runspec.EnvVar{{Name: "CPU", Capacity: &runspec.Capacity{NanoCPUs: 1e6}}}
 		task.Spec.Task.Resources = &swarm.ResourceRequirements{Limits: &swarm.Limit{NanoCPUs: 1000e9}}

@@ -10,10 +10,10 @@ import (
 	"github.com/containerd/errdefs"
 	"golang.org/x/sync/errgroup"
 
+	"shoal/core/gpu"
+	"shoal/core/taskstate"
 	"shoal/internal/backoff"
-	"shoal/internal/enginerr"
-	"shoal/internal/gpu"
-	"shoal/internal/taskstate"
+	"shoal/internal/docker/enginerr"
 	"shoal/worker/engine"
 )
 

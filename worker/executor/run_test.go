@@ -12,14 +12,16 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/api/stackspec"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 func TestTaskRunsAndIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		task := aTask("t1", taskstate.Running, "serve")
 		h.x.Set(set(task), true)
 		h.after(0)
@@ -46,7 +48,7 @@ func TestTaskRunsAndIsRemoved(t *testing.T) {
 
 func TestDesiredReadyPreparesAndWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		task := aTask("t1", taskstate.Ready, "serve")
 		h.x.Set(set(task), true)
 		h.after(time.Minute)
@@ -79,7 +81,7 @@ func TestHowTasksEnd(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := newHarness(t, engine.NewFake("probe"))
+				h := newHarness(t, enginetest.NewFake("probe"))
 				h.x.Set(set(aTask("t1", taskstate.Running, c.args...)), true)
 				h.after(0)
 				if c.act != nil {
@@ -95,7 +97,7 @@ func TestHowTasksEnd(t *testing.T) {
 
 func TestHealthCheckHoldsTaskInStarting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		task := with(aTask("t1", taskstate.Running, "serve"), func(c *swarm.ContainerSpec) {
 			c.Healthcheck = &container.HealthConfig{Test: []string{"CMD", "ok"}, Interval: 3 * time.Second}
 		})
@@ -115,7 +117,7 @@ func TestBrokenSpecIsRejected(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := newHarness(t, engine.NewFake("probe"))
+				h := newHarness(t, enginetest.NewFake("probe"))
 				h.x.Set(set(broken, aTask("t2", taskstate.Running)), true)
 				h.after(time.Second)
 				if got := h.last("t1"); got.State != taskstate.Rejected || got.Err == "" {
@@ -131,7 +133,7 @@ func TestTemporaryErrorsAreTriedAgain(t *testing.T) {
 	for _, method := range []string{"Create", "Start", "Stop", "Remove", "Inspect"} {
 		t.Run(method, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := newHarness(t, engine.NewFake("probe"))
+				h := newHarness(t, enginetest.NewFake("probe"))
 				h.after(0)
 				h.fake.Fail(method, 3, fmt.Errorf("busy: %w", errdefs.ErrUnavailable))
 				task := aTask("t1", taskstate.Running, "serve")
@@ -151,7 +153,7 @@ func TestTemporaryErrorsAreTriedAgain(t *testing.T) {
 
 func TestTriesGrowSlower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.fake.Fail("Create", -1, fmt.Errorf("busy: %w", errdefs.ErrUnavailable))
 		h.x.Set(set(aTask("t1", taskstate.Running)), true)
 		h.after(time.Hour)
@@ -167,7 +169,7 @@ func TestTriesGrowSlower(t *testing.T) {
 
 func TestLostReportsAreSentAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		task := aTask("t1", taskstate.Running)
 		h.x.Set(set(task), true)
 		h.after(0)
@@ -189,7 +191,7 @@ func TestLostReportsAreSentAgain(t *testing.T) {
 
 func TestRestartedDaemonAdoptsContainers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		stays, ends := aTask("t1", taskstate.Running), aTask("t2", taskstate.Running)
 		h.x.Set(set(stays, ends), true)
 		h.after(0)
@@ -210,7 +212,7 @@ func TestRestartedDaemonAdoptsContainers(t *testing.T) {
 
 func TestUnknownContainersGoOnceAllIsKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.x.Set(set(aTask("t1", taskstate.Running), aTask("t2", taskstate.Running)), true)
 		h.after(0)
 		h.halt()
@@ -230,7 +232,7 @@ func TestUnknownContainersGoOnceAllIsKnown(t *testing.T) {
 
 func TestEngineRestartKeepsLastState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.x.Set(set(aTask("t1", taskstate.Running)), true)
 		h.after(0)
 		h.fake.Down(true)
@@ -273,7 +275,7 @@ func TestJobThatDiesWithItsHostHasNotFailed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h, job := newHarness(t, engine.NewFake("probe")), aTask("t1", taskstate.Complete)
+				h, job := newHarness(t, enginetest.NewFake("probe")), aTask("t1", taskstate.Complete)
 				job.Job = true
 				h.x.Set(set(job), true)
 				h.after(0)
@@ -287,10 +289,33 @@ func TestJobThatDiesWithItsHostHasNotFailed(t *testing.T) {
 	}
 }
 
+func TestAServiceThatRunsOnceByDefaultIsNotCompletedByAReboot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHarness(t, enginetest.NewFake("probe"))
+		seed := aTask("seed", taskstate.Running)
+		server := aTask("server", taskstate.Running)
+		seed.Spec.ServiceLabels = map[string]string{stackspec.RunOnceLabel: "true"}
+		server.Spec.ServiceLabels = seed.Spec.ServiceLabels
+		h.x.Set(set(seed, server), true)
+		h.after(0)
+		h.fake.Kill(h.last("seed").ContainerID, 0, false)
+		h.after(time.Second)
+		h.want("seed", taskstate.Complete, "")
+
+		server.Status = h.last("server")
+		h.halt()
+		h.fake.Kill(server.Status.ContainerID, 0, false)
+		h.boot()
+		h.x.Set(set(server), true)
+		h.after(10 * time.Second)
+		h.want("server", taskstate.Shutdown, "interrupted by a restart of the host or its Docker Engine (exit code 0)")
+	})
+}
+
 func TestAPowerCutIsToldFromAnExit(t *testing.T) {
 	for want, isPowerCut := range map[taskstate.Reason]bool{taskstate.ReasonInterrupted: true, taskstate.ReasonExited: false} {
 		synctest.Test(t, func(t *testing.T) {
-			h := newHarness(t, engine.NewFake("probe"))
+			h := newHarness(t, enginetest.NewFake("probe"))
 			task := aTask("t1", taskstate.Running)
 			h.x.Set(set(task), true)
 			h.after(0)
@@ -313,7 +338,7 @@ func TestAPowerCutIsToldFromAnExit(t *testing.T) {
 
 func TestLostEventsAreMadeUpFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.x.Set(set(aTask("t1", taskstate.Running)), true)
 		h.after(0)
 		h.fake.KillSilently(h.last("t1").ContainerID, 1)
@@ -324,7 +349,7 @@ func TestLostEventsAreMadeUpFor(t *testing.T) {
 
 func TestEndedTaskDoesNotRunAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.x.Set(set(aTask("t1", taskstate.Running)), true)
 		h.after(0)
 		id := h.last("t1").ContainerID
@@ -343,7 +368,7 @@ func TestEndedTaskDoesNotRunAgain(t *testing.T) {
 
 func TestShutdownInterruptsPull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake()
+		fake := enginetest.NewFake()
 		fake.Publish("probe")
 		fake.Delay("Pull", time.Hour)
 		h := newHarness(t, fake)
@@ -359,7 +384,7 @@ func TestShutdownInterruptsPull(t *testing.T) {
 
 func TestGivenUpByManagersIsStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		task := aTask("t1", taskstate.Running)
 		h.x.Set(set(task), true)
 		h.after(0)

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
 )
 
@@ -109,7 +109,7 @@ func TestExtensionsThatAnEngineLacksAreRefused(t *testing.T) {
 		want      string
 	}{
 		{runspec.Spec{Annotations: map[string]string{"a": "b"}}, "1.41", "1.43", "Annotations needs engine API 1.43"},
-		{runspec.Spec{Resources: runspec.Resources{KernelMemory: 1}}, "1.42", "1.41", "KernelMemory is not supported by engine API 1.42"},
+		{runspec.Spec{KernelMemory: 1}, "1.42", "1.41", "KernelMemory is not supported by engine API 1.42"},
 	} {
 		task := aTask("t1", taskstate.Running)
 		task.Spec.Run = &c.run

@@ -6,9 +6,9 @@ import (
 
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/apierr"
-	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 )
 
@@ -57,10 +57,6 @@ func (e *Executor) withSockets(t assignment.Task, s engine.Spec) (engine.Spec, e
 func (e *Executor) reconnectSockets(o order, c *engine.Container) {
 	if e.cfg.Sockets == nil || !running(c) || o.status.State.Terminal() || o.task.Desired >= taskstate.Shutdown {
 		return
-	}
-	if e.lacksSourceSocket(o.task, c) {
-		e.log.Info("replacing the task of a Git source after an upgrade", "task", o.qualified())
-		c.Health = engine.Unhealthy
 	}
 	for target, source := range c.Sockets {
 		if err := e.cfg.Sockets.Reconnect(c.PID, source, target); err != nil {

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime/debug"
@@ -8,13 +9,13 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/taskstate"
 	"shoal/worker/engine"
-	"shoal/worker/executor/internal/pull"
+	"shoal/worker/executor/pull"
 )
 
 // A step that takes longer than this is given up and tried again.
@@ -28,7 +29,8 @@ const (
 type result struct {
 	memberKey
 	op        op
-	container *engine.Container // nil: there is none
+	container *engine.Container  // nil: there is none
+	storage   *taskstate.Storage // of a main container that has exited
 	err       error
 	began     time.Time
 }
@@ -88,6 +90,9 @@ func (e *Executor) launch(ctx context.Context, m *member, what op) {
 		defer cancel()
 		r := result{memberKey: o.memberKey, op: o.op, began: time.Now()}
 		r.container, r.err = e.carefully(ctx, o)
+		if r.err == nil {
+			r.storage, r.err = e.finalStorage(ctx, o, r.container)
+		}
 		e.inbox.done(r)
 		return nil
 	})
@@ -214,6 +219,9 @@ func (e *Executor) build(ctx context.Context, o order) (engine.Spec, error) {
 	if err := e.mountSourceSocket(o.task, &spec); err != nil {
 		return spec, err
 	}
+	if o.role == roleMain {
+		spec.HostConfig.Mounts = withAnonymous(o.task, spec.HostConfig.Mounts)
+	}
 	if err := e.provideVolumes(ctx, o.task, spec.HostConfig.Mounts); err != nil {
 		return spec, taskstate.ReasonVolume.Wrap(err)
 	}
@@ -300,6 +308,9 @@ func (e *Executor) adopt(ctx context.Context, o order, endpoints []engine.Endpoi
 }
 
 func (e *Executor) start(ctx context.Context, o order) (*engine.Container, error) {
+	if err := e.checkExtraReplica(ctx, o); err != nil {
+		return nil, err
+	}
 	release, err := e.admit(ctx, o.owner, o.id)
 	if err != nil {
 		return nil, err
@@ -385,6 +396,7 @@ func (e *Executor) takeResult(r result, touched map[string]bool) {
 		m.greeted, m.stale = true, true
 		m.wait.Reset()
 	case r.err == nil:
+		m.owner.storage = cmp.Or(r.storage, m.owner.storage)
 		m.container, m.fenced = r.container, e.fenced(r.container)
 		m.watched = m.watched || r.op == start || running(r.container)
 		m.id = ""

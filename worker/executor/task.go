@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/backoff"
-	"shoal/internal/taskstate"
 )
 
 // task is a task with its containers, or a container without a task that is being removed.
@@ -26,13 +26,14 @@ type task struct {
 	turn     chan struct{}   // closed once this node may pull the images
 	released bool            // it is closed
 
-	status      taskstate.Status   // as last reported
-	outcome     *taskstate.Status  // set once one of several containers has ended the task
-	lastRestart *taskstate.Status  // why a container was last restarted
-	restarted   *taskstate.Restart // the same, for the failure history
-	suspect     bool               // a sidecar has ended, perhaps because the main container has
-	changed     bool               // the members must be advanced again
-	dataCheck   *dataCheck         // set while the main container runs with a named mount
+	status       taskstate.Status   // as last reported
+	outcome      *taskstate.Status  // set once one of several containers has ended the task
+	lastRestart  *taskstate.Status  // why a container was last restarted
+	restarted    *taskstate.Restart // the same, for the failure history
+	suspect      bool               // a sidecar has ended, perhaps because the main container has
+	changed      bool               // the members must be advanced again
+	storage      *taskstate.Storage // where the main container has data
+	storageCheck *storageCheck      // set while the main container runs with a writable mount
 
 	planned     *plannedRestart // see restartLocally
 	restartedAt time.Time       // zero unless this daemon has restarted it
@@ -41,7 +42,7 @@ type task struct {
 // newTask continues from the assigned status, which may be that of an earlier daemon.
 func newTask(a assignment.Task) *task {
 	a.Status = unpublished(a.Status)
-	t := &task{status: a.Status, restarted: a.Status.Restart, turn: make(chan struct{})}
+	t := &task{status: a.Status, restarted: a.Status.Restart, storage: a.Status.Storage, turn: make(chan struct{})}
 	var run runspec.Spec
 	if a.Spec != nil && a.Spec.Task.ContainerSpec != nil {
 		run = hooksOf(a)
@@ -53,7 +54,7 @@ func newTask(a assignment.Task) *task {
 	for _, m := range t.members {
 		m.stale = m.stale || a.Status.State == taskstate.Preparing
 	}
-	if s := a.Status.Classified(); s.Stopping && !s.State.Terminal() {
+	if s := a.Status; s.Stopping && !s.State.Terminal() {
 		s.State, s.Message = taskstate.Complete, "finished"
 		if s.Err != "" {
 			s.State, s.Message = taskstate.Failed, "started"
@@ -168,7 +169,7 @@ func (e *Executor) advance(ctx context.Context, t *task) {
 		delete(e.tasks, t.main.taskID)
 	}
 	e.publishSidecars(t)
-	e.syncDataCheck(ctx, t)
+	e.syncStorageCheck(ctx, t)
 	if t.single() || t.status.State.Terminal() || t.looking() {
 		return
 	}
@@ -244,7 +245,6 @@ func (e *Executor) setStatus(m *member, s taskstate.Status) bool {
 // report tells of a status, if it says anything new.
 func (e *Executor) report(t *task, s taskstate.Status) {
 	s.Restart = t.restarted
-	s.Anonymous = t.status.Anonymous
 	s.OOMKills = t.status.OOMKills
 	if !same(t.status, s) || s.Restart != t.status.Restart && !t.status.State.Terminal() {
 		t.status = s

@@ -11,10 +11,10 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/versions"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/apierr"
-	"shoal/internal/taskstate"
 	"shoal/worker/executor/taskenv"
 	"shoal/worker/executor/taskvolume"
 	"shoal/worker/file"

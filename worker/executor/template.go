@@ -5,8 +5,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
-	"shoal/internal/tasktemplate"
+	"shoal/core/assignment"
+	"shoal/core/tasktemplate"
 )
 
 // Node is what tasks may know of the node that they run on.

@@ -13,10 +13,10 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
+	"shoal/core/assignment"
+	"shoal/core/tasktemplate"
 	"shoal/internal/apierr"
-	"shoal/internal/tasktemplate"
 	"shoal/worker/engine"
 	"shoal/worker/file"
 )

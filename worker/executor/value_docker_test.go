@@ -13,9 +13,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/id"
-	"shoal/internal/taskstate"
 	"shoal/worker/file"
 )
 

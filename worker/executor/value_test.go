@@ -15,9 +15,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
-	"shoal/worker/engine"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
 	"shoal/worker/file"
 )
 
@@ -120,7 +120,7 @@ func withValues(id string, desired taskstate.State) assignment.Task {
 // valueHarness runs test with an executor whose task has the values of s.
 func valueHarness(t *testing.T, s *shelf, test func(h *harness)) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake("probe")
+		fake := enginetest.NewFake("probe")
 		h := &harness{t: t, fake: fake, values: s, files: s, seen: map[string][]taskstate.Status{}}
 		h.boot()
 		defer h.halt()
@@ -232,7 +232,7 @@ func TestWhatIsNotInTheClusterEndsTheTask(t *testing.T) {
 		h.want("t1", taskstate.Rejected, "config not found: name of c1")
 	})
 	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, engine.NewFake("probe"))
+		h := newHarness(t, enginetest.NewFake("probe"))
 		h.x.Set(set(withValues("t1", taskstate.Running)), true)
 		h.after(time.Second)
 		h.want("t1", taskstate.Rejected, "Secrets and Configs are not available on this node")

@@ -2,13 +2,16 @@ package executor
 
 import (
 	"context"
+	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/api/assignment"
+	"shoal/api/volumespec"
+	"shoal/core/assignment"
 	"shoal/internal/apierr"
 	"shoal/worker/engine"
 )
@@ -20,6 +23,7 @@ type Volumes interface {
 	Prepare(ctx context.Context, v assignment.Volume, m mount.Mount) (mount.Mount, error)
 	// Admit checks a task's volumes again, right before its container starts. It keeps
 	// competing writers out until release is called.
+	// A volume with only a HostPath is a directory that is not tracked.
 	Admit(ctx context.Context, volumes []assignment.Volume, containerName string) (release func(), err error)
 }
 
@@ -42,11 +46,32 @@ const volumeTime = 5 * time.Minute
 
 // trackedVolume returns the volume behind a mount, or nil.
 func trackedVolume(t assignment.Task, m mount.Mount) *assignment.Volume {
-	i := slices.IndexFunc(t.Volumes, func(v assignment.Volume) bool { return v.Source == m.Source })
-	if i < 0 || m.Type != mount.TypeVolume && m.Type != mount.TypeCluster {
+	i := slices.IndexFunc(t.Volumes, func(v assignment.Volume) bool {
+		if m.Type == mount.TypeBind {
+			return v.HostPath == path.Clean(m.Source)
+		}
+		return v.Source == m.Source && (m.Type == mount.TypeVolume || m.Type == mount.TypeCluster)
+	})
+	if i < 0 {
 		return nil
 	}
 	return &t.Volumes[i]
+}
+
+// withAnonymous adds the tracked anonymous volumes of a task to the mounts of its main container.
+func withAnonymous(t assignment.Task, mounts []mount.Mount) []mount.Mount {
+	for _, v := range t.Volumes {
+		if v.Target == "" {
+			continue
+		}
+		i := slices.IndexFunc(mounts, func(m mount.Mount) bool { return path.Clean(m.Target) == v.Target })
+		if i < 0 {
+			i = len(mounts)
+			mounts = append(mounts, mount.Mount{Type: mount.TypeVolume, Target: v.Target})
+		}
+		mounts[i].Source = v.Source
+	}
+	return mounts
 }
 
 // volumeMounts turns the mounts of tracked volumes into volume mounts. They keep their
@@ -57,6 +82,15 @@ func volumeMounts(t assignment.Task, mounts []mount.Mount) ([]mount.Mount, error
 		v := trackedVolume(t, m)
 		if v == nil {
 			continue
+		}
+		if v.Location.Driver == volumespec.Host {
+			if m.Type != mount.TypeBind { // another service mounts the directory by the name of its volume
+				mounts[i] = mount.Mount{Type: mount.TypeBind, Source: v.Location.Path, Target: m.Target, ReadOnly: m.ReadOnly}
+			}
+			continue
+		}
+		if m.Type == mount.TypeBind { // the data has moved into a volume
+			m = mount.Mount{Source: v.Source, Target: m.Target, ReadOnly: m.ReadOnly, VolumeOptions: &mount.VolumeOptions{NoCopy: true}}
 		}
 		if o := m.VolumeOptions; o != nil && o.Subpath != "" && !filepath.IsLocal(o.Subpath) {
 			return nil, apierr.Invalid("mount %s: subpath %q must be a relative path inside volume %s", m.Target, o.Subpath, m.Source)
@@ -76,7 +110,9 @@ func (e *Executor) provideVolumes(ctx context.Context, t assignment.Task, mounts
 		if v == nil {
 			continue
 		}
-		m.Source = v.Location.EngineName
+		if m.Type != mount.TypeBind {
+			m.Source = v.Location.EngineName
+		}
 		if e.cfg.Volumes != nil {
 			var err error
 			if m, err = e.cfg.Volumes.Prepare(ctx, *v, m); err != nil {
@@ -89,7 +125,8 @@ func (e *Executor) provideVolumes(ctx context.Context, t assignment.Task, mounts
 }
 
 func (e *Executor) admit(ctx context.Context, t assignment.Task, containerID string) (release func(), err error) {
-	if e.cfg.Volumes == nil || len(t.Volumes) == 0 {
+	volumes := slices.Concat(t.Volumes, untrackedDirectories(t))
+	if e.cfg.Volumes == nil || len(volumes) == 0 {
 		return func() {}, nil
 	}
 	if e.cfg.Leases != nil {
@@ -97,7 +134,18 @@ func (e *Executor) admit(ctx context.Context, t assignment.Task, containerID str
 			return nil, err
 		}
 	}
-	return e.cfg.Volumes.Admit(ctx, t.Volumes, containerName(t, e.cfg.NodeID))
+	return e.cfg.Volumes.Admit(ctx, volumes, containerName(t, e.cfg.NodeID))
+}
+
+// untrackedDirectories returns the host directories that a task may write to, but that have no record yet.
+func untrackedDirectories(t assignment.Task) (volumes []assignment.Volume) {
+	for _, dir := range t.Directories() {
+		isShareable, _ := strconv.ParseBool(t.Spec.Task.ContainerSpec.Labels[volumespec.LabelShareable]) // false if it is not set
+		if !isShareable && !t.Job && trackedVolume(t, mount.Mount{Type: mount.TypeBind, Source: dir}) == nil {
+			volumes = append(volumes, assignment.Volume{Source: dir, HostPath: dir})
+		}
+	}
+	return volumes
 }
 
 // fenced reports whether a container, which may be nil, has exited because a lease ended.

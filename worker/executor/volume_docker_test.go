@@ -13,11 +13,11 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
 	"shoal/api/volumespec"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/id"
-	"shoal/internal/taskstate"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 	"shoal/worker/engine"
 	"shoal/worker/volume"
 )
@@ -29,7 +29,7 @@ func TestDockerTasksWithVolumes(t *testing.T) {
 	d.halt()
 	d.volumes = agent
 	d.boot()
-	l := volumespec.Location{ID: id.New(), EngineName: "shoal-test-" + id.New(), Storage: volumespec.Storage{Driver: volumespec.Directory}}
+	l := volumespec.Location{ID: id.New(), EngineName: "shoal-test-" + id.New(), Driver: volumespec.Directory}
 	t.Cleanup(func() {
 		d.halt()
 		ctx := context.WithoutCancel(t.Context())

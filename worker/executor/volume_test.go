@@ -7,8 +7,8 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/api/assignment"
 	"shoal/api/volumespec"
+	"shoal/core/assignment"
 )
 
 func TestMountsOfTrackedVolumes(t *testing.T) {

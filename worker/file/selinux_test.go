@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 func TestFilesAreLabelledForSELinux(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 func TestBusyTaskIsReportedBeforeTheAcknowledgment(t *testing.T) {

@@ -13,8 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/backoff"
-	"shoal/internal/helperproc"
-	"shoal/internal/removal"
+	"shoal/internal/host/helperproc"
 	"shoal/internal/wakeup"
 	"shoal/worker/ingress/proxy"
 )
@@ -77,7 +76,7 @@ func (h *helper) run(a arguments) error {
 	if err != nil {
 		return err
 	}
-	files, err := removal.New(a.Socket, a.StateDir) // only root can look up the paths
+	files, err := helperproc.NewRemovalWatch(a.Socket, a.StateDir) // only root can look up the paths
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/helperproc"
+	"shoal/internal/host/helperproc"
 )
 
 func sendListeners(conn *net.UnixConn, listeners [2]net.Listener) error {

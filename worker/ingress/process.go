@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/helperproc"
+	"shoal/internal/host/helperproc"
 	"shoal/internal/id"
 	"shoal/internal/wakeup"
 	"shoal/worker/ingress/proxy"

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/ingress"
+	"shoal/core/assignment"
 	"shoal/internal/backoff"
 	"shoal/worker/ingress/proxy"
 )

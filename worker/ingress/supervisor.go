@@ -16,8 +16,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
 
-	"shoal/api/assignment"
 	"shoal/api/usage"
+	"shoal/core/assignment"
 	"shoal/internal/backoff"
 	"shoal/internal/metric"
 	"shoal/internal/tick"

@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"shoal/api"
-	"shoal/api/assignment"
 	"shoal/api/ingress"
 	"shoal/api/usage"
-	"shoal/internal/tiertest"
+	"shoal/core/assignment"
+	"shoal/internal/test/tiertest"
 	"shoal/overlay/floating"
 )
 
@@ -294,6 +294,14 @@ func TestTableFollowsTheTrafficPolicy(t *testing.T) {
 		if got.String() != want {
 			t.Errorf("policy %q: got %s, want %s", policy, &got, want)
 		}
+	}
+}
+
+func TestALeavingServiceComesFirstInTheTable(t *testing.T) {
+	routes := []ingress.Route{{Host: "shop.test"}}
+	k := assignment.Known{}.With(assignment.Fabric{Services: []assignment.Service{{ID: "a", Routes: routes}, {ID: "b", Routes: routes, Leaving: true}}})
+	if first := buildTable(k, "here", nil).Services[0].ID; first != "b" {
+		t.Errorf("service %s gets the requests", first)
 	}
 }
 

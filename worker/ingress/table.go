@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/api/assignment"
 	"shoal/api/ingress"
+	"shoal/core/assignment"
 	"shoal/overlay"
 	"shoal/worker/ingress/proxy"
 )
@@ -50,7 +50,13 @@ func buildTable(k assignment.Known, nodeID string, previous *proxy.Table) *proxy
 			t.Services = append(t.Services, *s)
 		}
 	}
-	slices.SortFunc(t.Services, func(a, b proxy.Service) int { return cmp.Compare(a.ID, b.ID) })
+	rank := func(s proxy.Service) int {
+		if k.Services[s.ID].Leaving { // of two equal routes, the proxy serves the first
+			return 0
+		}
+		return 1
+	}
+	slices.SortFunc(t.Services, func(a, b proxy.Service) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.ID, b.ID)) })
 	return t
 }
 

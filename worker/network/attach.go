@@ -10,7 +10,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/network"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay"
 	"shoal/worker/engine"
 )

@@ -14,12 +14,13 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 // slowEngine creates networks as a busy engine does: it reserves the subnet at
 // once, lists the network only later, and ignores a cancelled request.
 type slowEngine struct {
-	*engine.Fake
+	*enginetest.Fake
 	delay    time.Duration
 	reserved atomic.Bool
 	requests sync.WaitGroup
@@ -46,7 +47,7 @@ func (e *slowEngine) CreateNetwork(ctx context.Context, s engine.NetworkSpec) (s
 
 // onSlowEngine returns a Network that knows the network web.
 func onSlowEngine(t *testing.T, delay time.Duration) *Network {
-	slow := &slowEngine{Fake: engine.NewFake("probe"), delay: delay}
+	slow := &slowEngine{Fake: enginetest.NewFake("probe"), delay: delay}
 	t.Cleanup(slow.requests.Wait)
 	n, err := New(Config{
 		Engine: slow, Plane: newPlane(), NodeID: testNode, ClusterID: testCluster,

@@ -11,8 +11,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/wakeup"
 	"shoal/overlay"
 	"shoal/overlay/sandbox"
@@ -161,7 +161,7 @@ func (n *Network) HostChanged() {
 // SyncContainers configures the standalone containers on cluster networks, and
 // the tasks too if the MTU has changed. It returns when that is in effect.
 func (n *Network) SyncContainers(ctx context.Context) error {
-	return errors.Join(n.syncGatewayGroups(ctx), n.syncContainers(ctx, true))
+	return n.syncContainers(ctx, true)
 }
 
 type defaultMTUs struct{ plain, encrypted int }

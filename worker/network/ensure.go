@@ -9,7 +9,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay"
 	"shoal/worker/engine"
 )
@@ -67,7 +67,7 @@ func (n *Network) keepOnce(ctx context.Context) error {
 		_, err := n.ensure(ctx, []engine.NetworkSpec{n.gateway(*k)})
 		errs = append(errs, err)
 	}
-	return errors.Join(append(errs, n.endStoppedOrphans(ctx), n.sweep(ctx), n.syncGatewayGroups(ctx), n.syncContainers(ctx, false))...)
+	return errors.Join(append(errs, n.endStoppedOrphans(ctx), n.sweep(ctx), n.syncContainers(ctx, false))...)
 }
 
 // sweep removes the networks that no task or attachment of this node needs any

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // SetExtra adds networks, services and endpoints that the managers do not know
@@ -32,7 +32,6 @@ func (n *Network) effective() assignment.Known {
 
 func (n *Network) effectiveLocked() assignment.Known {
 	k := n.known.With(n.extra).With(assignment.Fabric{Endpoints: slices.Collect(maps.Values(n.orphans))})
-	k.GatewayGroups = n.gatewayGroups
 	k.FormerOwners = n.formerOwners
 	k.LostPeers = n.lostPeers
 	k.Local = map[string]assignment.LocalOptions{}
@@ -42,11 +41,11 @@ func (n *Network) effectiveLocked() assignment.Known {
 }
 
 // Outdated returns the names of the overlays whose bridge on this node was
-// created at feature level 1 and is still in use.
+// created by version 0.1.0 and is still in use. Their containers are on the gateway network too, outside network policies.
 func (n *Network) Outdated(ctx context.Context) (names []string, err error) {
 	list, err := n.cfg.Engine.Networks(ctx, ClusterLabel, n.cfg.ClusterID)
 	for _, local := range list {
-		if isLevel1(local) {
+		if local.Internal && local.Labels[InternalLabel] == "false" {
 			names = append(names, local.Name)
 		}
 	}

@@ -10,8 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 const testCluster, testNode = "cluster1", "n1"
@@ -90,7 +91,7 @@ func (p *fakePlane) Run(ctx context.Context) error {
 type harness struct {
 	*Network
 	t     *testing.T
-	fake  *engine.Fake
+	fake  *enginetest.Fake
 	plane *fakePlane
 	halt  func()
 
@@ -98,7 +99,7 @@ type harness struct {
 	applied []uint64
 }
 
-func boot(t *testing.T, fake *engine.Fake, known *assignment.Known) *harness {
+func boot(t *testing.T, fake *enginetest.Fake, known *assignment.Known) *harness {
 	t.Helper()
 	h := &harness{t: t, fake: fake, plane: newPlane()}
 	n, err := New(Config{
@@ -131,7 +132,7 @@ func boot(t *testing.T, fake *engine.Fake, known *assignment.Known) *harness {
 func bubble(t *testing.T, f func(t *testing.T, h *harness)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		h := boot(t, engine.NewFake("probe"), nil)
+		h := boot(t, enginetest.NewFake("probe"), nil)
 		defer func() { h.halt() }()
 		f(t, h)
 	})

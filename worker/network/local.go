@@ -12,7 +12,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/internal/wakeup"
 	"shoal/worker/engine"
 )

@@ -1,6 +1,6 @@
 package network
 
-import "shoal/api/assignment"
+import "shoal/core/assignment"
 
 // SetLostPeers replaces assignment.Known.LostPeers. The map must not be modified afterwards.
 func (n *Network) SetLostPeers(nodeIDs map[string]bool) {

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/internal/wakeup"
 	"shoal/worker/engine"
 )
@@ -36,7 +36,7 @@ const (
 )
 
 // Engine is what a Network needs of a Docker Engine: engine.Engine and
-// engine.Fake are some.
+// enginetest.Fake are some.
 type Engine interface {
 	CreateNetwork(ctx context.Context, s engine.NetworkSpec) (string, error)
 	Networks(ctx context.Context, label, value string) ([]engine.Network, error)
@@ -89,9 +89,6 @@ type Network struct {
 	syncing   sync.Mutex  // serializes syncContainers
 	syncedMTU defaultMTUs // when containers were last configured
 
-	grouping  sync.Mutex // serializes syncGatewayGroups; never held while waiting for the plane
-	converted bool       // no overlay of feature level 1 is left
-
 	mu       sync.Mutex
 	known    assignment.Known
 	told     bool          // something is known: nothing was, before the first line
@@ -103,8 +100,6 @@ type Network struct {
 	up       bool          // the engine answers
 	underlay underlay
 	extra    assignment.Fabric // see SetExtra
-
-	gatewayGroups [][]netip.Addr // see syncGatewayGroups
 
 	taskOptions, attachmentOptions map[string]assignment.LocalOptions
 
@@ -149,7 +144,6 @@ func New(cfg Config) (*Network, error) {
 // Run keeps plane and engine in step with what is known, until ctx ends. What
 // is there stays then.
 func (n *Network) Run(ctx context.Context) error {
-	_ = n.syncGatewayGroups(ctx) // before the first rules; keep retries and logs failures
 	group, ctx := errgroup.WithContext(ctx)
 	context.AfterFunc(ctx, n.stop)
 	group.Go(func() error { return n.cfg.Plane.Run(ctx) })
@@ -173,8 +167,8 @@ func (n *Network) Apply(f *assignment.Fabric, index uint64) {
 		close(n.changed)
 		n.changed = make(chan struct{})
 		n.renewLocked()
-		// A task that starts changes no engine network, except for the groups of feature level 1.
-		if f.Full || f.Config != nil || f.Gone != nil || len(f.Peers)+len(f.Networks) > 0 || len(n.gatewayGroups) > 0 {
+		// A task that starts changes no engine network.
+		if f.Full || f.Config != nil || f.Gone != nil || len(f.Peers)+len(f.Networks) > 0 {
 			wakeup.Send(n.tidy)
 		}
 	}

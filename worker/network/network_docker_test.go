@@ -13,7 +13,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/internal/id"
 	"shoal/worker/engine"
 	"shoal/worker/engine/enginetest"

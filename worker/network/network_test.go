@@ -12,7 +12,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/worker/engine"
 )
 

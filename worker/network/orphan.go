@@ -8,8 +8,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
 )
 

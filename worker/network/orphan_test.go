@@ -7,10 +7,11 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/assignment"
 	"shoal/api/netpolicy"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 	"shoal/worker/executor"
 )
 
@@ -57,7 +58,7 @@ func (c taskContainers) List(_ context.Context, label, id string) ([]engine.Summ
 // restarted returns the Network of the next daemon. n is nil for the first.
 func restarted(t *testing.T, n *Network, containers Containers) *Network {
 	t.Helper()
-	cfg := Config{Engine: engine.NewFake(), Plane: newPlane(), NodeID: testNode, ClusterID: testCluster, Applied: func(uint64) {}, Containers: containers}
+	cfg := Config{Engine: enginetest.NewFake(), Plane: newPlane(), NodeID: testNode, ClusterID: testCluster, Applied: func(uint64) {}, Containers: containers}
 	if n != nil {
 		cfg.Known = n.Known()
 		cfg.Orphans = n.Orphans()

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay"
 	"shoal/worker/engine"
 )

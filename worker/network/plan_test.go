@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"go.uber.org/goleak"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/worker/engine"
 )
 
@@ -80,7 +80,7 @@ func TestWhoIsOnTheGatewayNetwork(t *testing.T) {
 	published.Networks = append(published.Networks, assignment.TaskNetwork{NetworkID: "in", Ingress: true})
 	host := task(internal())
 	host.Spec = &assignment.Spec{HostPorts: make([]swarm.PortConfig, 1)}
-	closed, routed := engine.Network{NetworkSpec: engine.NetworkSpec{Internal: true}}, engine.Network{}
+	closed, routed := engine.Network{Internal: true}, engine.Network{}
 	for name, c := range map[string]struct {
 		task   assignment.Task
 		locals []engine.Network

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // AwaitPolicy waits until the network policy of a task, if it has one, applies to its mesh address.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/netpolicy"
+	"shoal/core/assignment"
 )
 
 func TestPortCheckWaitsUntilThePolicyCoversTheTask(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // reuseDelay is how long a mesh address is avoided after its task has ended. It covers

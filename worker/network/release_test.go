@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 func TestMeshAddressIsAvoidedAfterItsTaskEnds(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay/check"
 )
 

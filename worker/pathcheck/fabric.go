@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"strconv"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 	"shoal/overlay"
 )
 

@@ -19,8 +19,8 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
-	"shoal/api/assignment"
-	"shoal/internal/selfmount"
+	"shoal/core/assignment"
+	"shoal/internal/host/selfmount"
 	"shoal/overlay/sandbox"
 	"shoal/worker/engine"
 )

@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 // Network connects to the ports of one task. [Namespace] implements it.

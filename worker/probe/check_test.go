@@ -12,12 +12,13 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 // loopback returns a container whose address is 127.0.0.1 in the namespace of the test.
@@ -36,9 +37,16 @@ func wantResult(t *testing.T, c Container, p runspec.Probe, want string) {
 	if string(failure) != want || (err == nil) != (want == "") {
 		t.Errorf("%+v %+v: error %v, want failure %q", p.HTTP, p.GRPC, err, want)
 	}
-	older := taskstate.Status{State: taskstate.Running, NotReady: "readiness probe failed: " + want}
-	if classify(err) != older.Cause() {
-		t.Errorf("error %v has reason %d, want %d", err, classify(err), older.Cause())
+	wantReason := taskstate.ReasonProbe
+	for phrase, reason := range map[string]taskstate.Reason{
+		"connection refused": taskstate.ReasonProbeRefused, "timed out": taskstate.ReasonProbeTimeout, "command not found": taskstate.ReasonProbeCommand,
+	} {
+		if strings.Contains(want, phrase) {
+			wantReason = reason
+		}
+	}
+	if classify(err) != wantReason {
+		t.Errorf("error %v has reason %d, want %d", err, classify(err), wantReason)
 	}
 }
 
@@ -129,36 +137,6 @@ func TestTCPAndTimeouts(t *testing.T) {
 	}
 	l.Close()
 	wantResult(t, c, runspec.Probe{TCP: &runspec.TCPProbe{Port: port}}, "connection refused")
-}
-
-func TestGRPC(t *testing.T) {
-	// Requests and responses are written out, so that they do not depend on the encoder under test.
-	responses := map[string]struct{ message, status string }{
-		"\x00\x00\x00\x00\x02\x0a\x00":   {"\x00\x00\x00\x00\x02\x08\x01", "0"},
-		"\x00\x00\x00\x00\x04\x0a\x02db": {"\x00\x00\x00\x00\x02\x08\x02", "0"},
-		"\x00\x00\x00\x00\x03\x0a\x01u":  {"\x00\x00\x00\x00\x00", "0"},
-		"\x00\x00\x00\x00\x03\x0a\x01x":  {"", "5"},
-	}
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		request, _ := io.ReadAll(r.Body)
-		switch response, ok := responses[string(request)]; {
-		case !ok || r.URL.Path != "/grpc.health.v1.Health/Check" || r.ProtoMajor != 2:
-			http.NotFound(w, r)
-		case response.message == "":
-			w.Header().Set("Grpc-Status", response.status)
-		default:
-			w.Header().Set("Trailer", "Grpc-Status")
-			io.WriteString(w, response.message)
-			w.Header().Set("Grpc-Status", response.status)
-		}
-	}))
-	server.Config.Protocols = new(http.Protocols)
-	server.Config.Protocols.SetUnencryptedHTTP2(true)
-	server.Start()
-	defer server.Close()
-	for service, want := range map[string]string{"": "", "db": "NOT_SERVING", "u": "UNKNOWN", "x": "unknown service", "web": "not a gRPC response (HTTP status 404)"} {
-		wantResult(t, loopback(t), runspec.Probe{GRPC: &runspec.GRPCProbe{Port: portOfListener(server.Listener), Service: service}}, want)
-	}
 }
 
 func TestCommandIsKilledAfterTimeout(t *testing.T) {

@@ -1,5 +1,5 @@
 // Package probe runs the startup, readiness and liveness probes of one container,
-// with the semantics of the kubelet.
+// with the semantics of the kubelet. It also checks the ports and the responses of its routes.
 //
 // Reasons never contain a response or the output of a command: they are stored in
 // task statuses, and the output could contain secrets.
@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 	"github.com/containerd/errdefs"
 	"golang.org/x/sync/errgroup"
 
-	"shoal/api/assignment"
-	"shoal/internal/httperr"
+	"shoal/core/assignment"
+	"shoal/internal/net/httperr"
 )
 
 var (
@@ -74,22 +74,21 @@ func (c *connection) run(ctx context.Context, addr string) error {
 
 // speak connects, and reads and writes until either fails.
 func (c *connection) speak(ctx context.Context, addr string, hello assignment.Hello) error {
-	d := &dialer{dial: c.s.cfg.Dial, timeout: c.timeouts.dial}
-	defer d.close()
-	g, ctx := errgroup.WithContext(ctx)
-	l, err := c.line(ctx, d, addr)
+	raw, err := c.dial(ctx, addr)
 	if err != nil {
 		return err
 	}
-	g.Go(func() error {
-		err := c.write(ctx, l, hello)
-		l.end(err)
+	defer raw.Close() // without the closing alert of TLS, whose write waits for long on a dead connection
+	conn, err := c.encrypt(ctx, raw)
+	if err != nil {
 		return err
-	})
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	context.AfterFunc(ctx, func() { raw.Close() }) // ends a read or write that is under way
+	g.Go(func() error { return c.write(ctx, conn, hello) })
 	var answer error // what the manager said, or how its line ended
 	g.Go(func() error {
-		answer = c.read(l)
-		l.end(answer) // ends a write that is under way
+		answer = c.read(conn)
 		return answer
 	})
 	err = g.Wait()
@@ -122,14 +121,9 @@ func (c *connection) hello(ctx context.Context) assignment.Hello {
 	return h
 }
 
-// read opens the session and takes in the manager's lines.
-func (c *connection) read(l *line) error {
-	answer, err := l.open()
-	if err != nil {
-		return err
-	}
-	defer answer.Close()
-	lines := json.NewDecoder(answer)
+// read takes in the manager's lines.
+func (c *connection) read(conn io.Reader) error {
+	lines := json.NewDecoder(conn)
 	for {
 		var down assignment.Down
 		if err := lines.Decode(&down); errors.Is(err, io.EOF) {

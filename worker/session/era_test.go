@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // A worker never goes back to managers that were given up, and says to all which

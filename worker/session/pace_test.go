@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 func TestOnlyPassingStatusesWait(t *testing.T) {

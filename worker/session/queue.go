@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/wakeup"
 )
 

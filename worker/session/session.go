@@ -26,9 +26,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/backoff"
-	"shoal/internal/taskstate"
 	"shoal/internal/wakeup"
 )
 

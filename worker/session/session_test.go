@@ -18,8 +18,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"go.uber.org/goleak"
 
-	"shoal/api/assignment"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/worker/session/sessiontest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -115,10 +116,9 @@ func against(t *testing.T, serve func(*script, http.ResponseWriter, *bufio.Scann
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		m := &script{serve: serve, accept: make(chan net.Conn)}
-		server := &http.Server{Handler: m, Protocols: new(http.Protocols), ReadHeaderTimeout: time.Second}
-		server.Protocols.SetUnencryptedHTTP2(true)
+		serverCtx, stopServer := context.WithCancel(t.Context())
 		var serving, running sync.WaitGroup
-		serving.Go(func() { _ = server.Serve(m) })
+		serving.Go(func() { sessiontest.Serve(serverCtx, m, m) })
 		cfg := Config{
 			NodeID: "n1", Boot: "b1", Log: slog.New(slog.DiscardHandler),
 			Managers: func() []assignment.Manager { return []assignment.Manager{{NodeID: "m1", Addr: "m1:2377"}} },
@@ -146,7 +146,7 @@ func against(t *testing.T, serve func(*script, http.ResponseWriter, *bufio.Scann
 		cancel()
 		running.Wait()
 		close(m.accept)
-		_ = server.Close()
+		stopServer()
 		serving.Wait()
 	})
 }

@@ -8,8 +8,8 @@ import (
 
 	"shoal/api/usage"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
-	"shoal/internal/wire"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/wire"
 )
 
 // ServeHTTP serves the calls below usage.Path.

@@ -4,7 +4,7 @@ import (
 	"syscall"
 
 	"shoal/api/usage"
-	"shoal/internal/hostinfo"
+	"shoal/internal/host/hostinfo"
 )
 
 func (s *Sampler) host() (h usage.Host) {

@@ -9,7 +9,7 @@ import (
 	"shoal/api/usage"
 	"shoal/internal/backoff"
 	"shoal/internal/limit"
-	"shoal/worker/usage/internal/archive"
+	"shoal/worker/usage/archive"
 )
 
 // weekProfiles digest the archive up to a time. They are not changed once they are published.

@@ -15,7 +15,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"shoal/internal/id"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 	"shoal/worker/engine"
 	"shoal/worker/engine/enginetest"
 )

@@ -15,12 +15,13 @@ import (
 
 	"shoal/api/usage"
 	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
 )
 
 // node runs a sampler on a fake engine, in virtual time.
 type node struct {
 	*Sampler
-	fake *engine.Fake
+	fake *enginetest.Fake
 	stop func()
 
 	mu      sync.Mutex
@@ -31,7 +32,7 @@ type node struct {
 func startNode(t *testing.T, root string) *node { return startNodeIn(t, root, "") }
 
 func startNodeIn(t *testing.T, root, dir string) *node {
-	n := &node{fake: engine.NewFake("web")}
+	n := &node{fake: enginetest.NewFake("web")}
 	n.Sampler = New(Config{Engine: n.fake, Root: root, Dir: dir, Log: slog.New(slog.DiscardHandler), Running: func() []Container {
 		n.mu.Lock()
 		defer n.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"shoal/api/usage"
-	"shoal/worker/usage/internal/archive"
+	"shoal/worker/usage/archive"
 )
 
 // maxEnded bounds the history of a node whose tasks crash or finish in quick

@@ -16,14 +16,14 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/assignment"
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/assignment"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 	"shoal/internal/tick"
 	"shoal/worker/engine"
-	"shoal/worker/internal/csi"
+	"shoal/worker/volume/csi"
 )
 
 // Config is what an Agent needs.
@@ -64,6 +64,10 @@ type Agent struct {
 	stopped     context.Context // ends with Run, and cancels measurements
 	stop        context.CancelFunc
 
+	prunable        sync.Map      // the locations of tasks that may not be protected yet, by engine name
+	protectFailures sync.Map      // the time of the last one, by engine name
+	removed         chan struct{} // holds a token after ContainerRemoved
+
 	mu       sync.Mutex
 	dataRoot string
 	remote   []string                // the last Inventory.Remote
@@ -85,16 +89,20 @@ func New(cfg Config) *Agent {
 	a.written, a.checkpoints = map[string]time.Time{}, map[string]*checkpoint{}
 	a.stopped, a.stop = context.WithCancel(context.Background())
 	a.drivers = a.newDrivers()
+	a.removed = make(chan struct{}, 1)
 	return a
 }
 
-// Run resumes containers that an interrupted snapshot left paused, and unmounts unused NFS
-// exports and disks, until ctx ends.
+// Run resumes containers that an interrupted snapshot left paused, protects volumes from prunes,
+// and unmounts unused NFS exports and disks, until ctx ends.
 func (a *Agent) Run(ctx context.Context) error {
 	var expiry sync.WaitGroup
 	defer expiry.Wait()
 	expiry.Go(func() { a.expireExports(ctx) })
 	expiry.Go(func() { a.expireDisks(ctx) })
+	if a.cfg.Engine != nil {
+		expiry.Go(func() { a.keepProtecting(ctx) })
+	}
 	defer a.stop()
 	for {
 		if err := a.recoverPause(ctx); err != nil && ctx.Err() == nil {
@@ -176,7 +184,7 @@ func (a *Agent) Delete(ctx context.Context, l volumespec.Location) error {
 // checkDeletable refuses live data, whatever the manager believes it to be.
 func (a *Agent) checkDeletable(ctx context.Context, p place) error {
 	l, active, err := a.driver(p).activeAs(ctx, p, a.findPlain)
-	if err != nil || !active {
+	if err != nil || !active || p.Driver == volumespec.Host { // that directory stays
 		return err
 	}
 	p.Location = l

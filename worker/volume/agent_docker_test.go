@@ -12,11 +12,11 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/api/assignment"
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/assignment"
+	"shoal/core/volumerpc"
 	"shoal/internal/id"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 	"shoal/worker/engine"
 	"shoal/worker/engine/enginetest"
 )
@@ -294,7 +294,7 @@ func TestDockerUnrecordedLocations(t *testing.T) {
 	n.ok(n.Create(t.Context(), n.location(storage))) // inactive, like a snapshot
 	got, err := n.Inventory(t.Context(), volumerpc.InventoryRequest{Locations: []volumespec.Location{known}, Paths: []string{""}})
 	n.ok(err)
-	if list := got.Unrecorded; len(list) != 1 || list[0].ID != unknown.ID || list[0].EngineName != unknown.EngineName {
+	if list := got.Found; len(list) != 1 || !list[0].Active || list[0].Location.ID != unknown.ID || list[0].Location.EngineName != unknown.EngineName {
 		t.Errorf("unrecorded: %+v, want only %s", list, unknown.ID)
 	}
 }

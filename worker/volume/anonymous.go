@@ -3,26 +3,21 @@ package volume
 import (
 	"context"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
-	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/stackspec"
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
-	"shoal/internal/durable"
-	"shoal/internal/imagevolume"
-	"shoal/internal/taskstate"
+	"shoal/core/assignment"
+	"shoal/core/datapath"
+	"shoal/core/volumerpc"
+	"shoal/internal/apierr"
+	"shoal/internal/host/durable"
 	"shoal/worker/engine"
 )
 
 const (
-	// maxComparedFiles bounds the walk that tells data from an application's own files.
-	maxComparedFiles = 10000
 	// maxTrashedPerService keeps a crash loop or a frequent job from filling the disk. The oldest entries stay,
 	// because they have the data from before the fault. So does the newest, which has the last writes.
 	maxTrashedPerService = 20
@@ -35,188 +30,103 @@ const (
 	serviceNameLabel = "com.docker.swarm.service.name"
 )
 
-// anonymousVolume is the volume of an image's VOLUME that overlaps named mounts.
-type anonymousVolume struct {
-	engine.Volume
-	imagevolume.Overlap
-	// missed are all the mounts that it is above or beside.
-	missed []imagevolume.Overlap
+// RemoveContainer removes a container. Of its anonymous volumes, the tracked ones stay, and the others
+// go to the trash if they have data. The next inventory reports those.
+func (a *Agent) RemoveContainer(ctx context.Context, id string) error {
+	return a.removeContainer(ctx, id, "", a.engine.Remove)
 }
 
-// anonymousVolumes returns those that may take the data of a container's named mounts.
-func anonymousVolumes(c *engine.Storage) (found []anonymousVolume) {
-	layout, hasLabel := imagevolume.LayoutOf(c.Labels)
-	if !hasLabel {
-		layout.Overlaps = imagevolume.Find(c.ImageVolumes, c.Host.Mounts, c.Host)
-	}
-	if layout.Temporary || c.Labels[stackspec.OneOffLabel] != "" {
-		return nil
-	}
-	for _, o := range layout.Overlaps {
-		v := c.Volumes[o.Path]
-		if o.Kept || o.Path == o.Target || !anonymous(v.Name) {
-			continue
-		}
-		if len(found) == 0 || found[len(found)-1].Path != o.Path {
-			found = append(found, anonymousVolume{Volume: v, Overlap: o})
-		}
-		if o.IsOutside() {
-			last := &found[len(found)-1]
-			last.missed = append(last.missed, o)
-		}
-	}
-	return found
-}
-
-// anonymousWithData returns the anonymous volumes that have data which was meant for a named mount.
-func (a *Agent) anonymousWithData(ctx context.Context, c *engine.Storage) (found []anonymousVolume, _ error) {
-	for _, v := range anonymousVolumes(c) {
-		hasData, err := a.hasMisplacedData(ctx, c, v)
-		if err != nil {
-			return nil, err
-		}
-		if hasData {
-			found = append(found, v)
-		}
-	}
-	return found, nil
-}
-
-// hasMisplacedData decides on what the container has written. A VOLUME outside a mount is usually harmless: it
-// holds the application itself, whose files are older than the container, or the mount is used too.
-func (a *Agent) hasMisplacedData(ctx context.Context, c *engine.Storage, v anonymousVolume) (bool, error) {
-	isWritten := func(info fs.FileInfo) bool { return info.Size() > 0 && info.ModTime().After(c.CreatedAt) }
-	if v.IsBelow() {
-		return hasFile(ctx, v.Mountpoint, isWritten), ctx.Err()
-	}
-	for _, o := range v.missed {
-		named, err := a.findVolume(ctx, o.EngineName)
-		dir := localDirectory(named)
-		if dir == "" || hasFile(ctx, filepath.Join(dir, o.Dir()), func(info fs.FileInfo) bool { return wasPresent(c, info) }) {
-			return false, err
-		}
-	}
-	var written, total int
-	hasFile(ctx, v.Mountpoint, func(info fs.FileInfo) bool {
-		if isWritten(info) {
-			written++
-		}
-		if info.Size() > 0 {
-			total++
-		}
-		return total == maxComparedFiles
-	})
-	return 2*written > total, ctx.Err()
-}
-
-// wasPresent reports whether a file of a named volume can be one that c has used. Later containers
-// write to the volume too, and the engine fills it from their image while c still runs.
-func wasPresent(c *engine.Storage, info fs.FileInfo) bool {
-	stat, ok := info.Sys().(*syscall.Stat_t)
-	if c.FinishedAt.IsZero() || !ok {
-		return true
-	}
-	changedAt := time.Unix(stat.Ctim.Unix())
-	isCopied := info.ModTime().Before(c.CreatedAt) && changedAt.After(c.CreatedAt)
-	return changedAt.Before(c.FinishedAt) && !isCopied
-}
-
-// localDirectory returns "" if v is nil, or if only the engine can mount it.
-func localDirectory(v *engine.Volume) string {
-	switch {
-	case v == nil || v.Driver != "local":
-		return ""
-	case v.Options["device"] == "":
-		return v.Mountpoint
-	}
-	return boundDirectory(v.Options)
-}
-
-// hasFile reports whether a regular file in a tree matches. It follows no symbolic link.
-func hasFile(ctx context.Context, dir string, match func(fs.FileInfo) bool) (found bool) {
-	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() {
-			return ctx.Err() // a live volume changes during the walk
-		}
-		if info, err := entry.Info(); err == nil && match(info) {
-			found = true
-			return fs.SkipAll
-		}
-		return ctx.Err()
-	})
-	return found
-}
-
-// AnonymousData implements executor.ImageVolumes.
-func (a *Agent) AnonymousData(ctx context.Context, volumes []assignment.Volume, containerID string) (_ *taskstate.AnonymousData, isPossible bool, _ error) {
-	c, err := a.cfg.Engine.Storage(ctx, containerID)
-	if err != nil {
-		return nil, true, err
-	}
-	found, err := a.anonymousWithData(ctx, c)
-	if len(found) == 0 {
-		return nil, len(anonymousVolumes(c)) > 0, err
-	}
-	v := found[0]
-	data := &taskstate.AnonymousData{Path: v.Path, Mount: v.Target, Volume: v.EngineName, Cause: taskstate.VolumeNotKept}
-	tracked, isTracked := volumeNamed(volumes, v.EngineName)
-	if isTracked {
-		data.Volume = tracked.Source
-	}
-	_, hasLabel := imagevolume.LayoutOf(c.Labels)
-	switch {
-	case v.IsAbove():
-		data.Cause = taskstate.VolumeAbove
-	case v.IsOutside():
-		data.Cause = taskstate.VolumeBeside
-	case !hasLabel && isTracked && isKeepable(tracked, v.Overlap):
-		data.Cause = taskstate.VolumeOfOldContainer
-	}
-	return data, true, nil
-}
-
-func volumeNamed(volumes []assignment.Volume, engineName string) (assignment.Volume, bool) {
-	i := slices.IndexFunc(volumes, func(v assignment.Volume) bool { return v.Location.EngineName == engineName })
-	if i < 0 {
-		return assignment.Volume{}, false
-	}
-	return volumes[i], true
-}
-
-// TrashAnonymous moves the data that a stopped container has outside its named mounts to the trash.
-// Call it before the container is removed with its anonymous volumes. The next inventory reports it.
-func (a *Agent) TrashAnonymous(ctx context.Context, containerID string) error {
-	if a.cfg.Engine == nil {
-		return nil
-	}
-	_, release, err := a.locks.acquire(ctx, using, "container/"+containerID)
+// removeContainer leaves the volume called locked to its caller. remove is used if no anonymous volume has to stay.
+func (a *Agent) removeContainer(ctx context.Context, id, locked string, remove func(context.Context, string) error) error {
+	_, release, err := a.locks.acquire(ctx, using, "container/"+id)
 	if err != nil {
 		return err
 	}
 	defer release()
-	c, err := a.cfg.Engine.Storage(ctx, containerID)
-	if err != nil || c.State == engine.Created {
-		return ignoreNotFound(err)
-	}
-	found, err := a.anonymousWithData(ctx, c)
+	c, err := a.engine.Storage(ctx, id)
 	if err != nil {
 		return err
 	}
-	for _, v := range found {
-		if err := a.trash(ctx, c, v); err != nil {
-			return fmt.Errorf("move the anonymous volume at %s to the trash: %w", v.Path, err)
+	var keepsAny bool
+	var unwanted []string
+	for target, v := range c.Volumes {
+		if !isOwnAnonymous(c, target) {
+			continue
+		}
+		isKept := v.Name == locked
+		if !isKept {
+			if isKept, err = a.keepOrTrash(ctx, c, target); err != nil {
+				return fmt.Errorf("move the anonymous volume at %s to the trash: %w", target, err)
+			}
+		}
+		keepsAny = keepsAny || isKept
+		if !isKept {
+			unwanted = append(unwanted, v.Name)
 		}
 	}
-	return nil
+	if !keepsAny {
+		return remove(ctx, id)
+	}
+	err = a.engine.RemoveKeepingVolumes(ctx, id)
+	for _, name := range unwanted {
+		if err == nil {
+			err = ignoreNotFound(a.engine.RemoveVolume(ctx, name))
+		}
+	}
+	return err
 }
 
-// trash turns an anonymous volume into a plain location that is set aside.
-func (a *Agent) trash(ctx context.Context, c *engine.Storage, v anonymousVolume) error {
-	l := volumespec.Location{ID: volumerpc.AnonymousPrefix + v.Name[:24], Storage: volumespec.Storage{Driver: volumespec.Docker}}
+func anonymousLocation(engineName string) volumespec.Location {
+	return volumespec.Location{ID: volumerpc.AnonymousLocation(engineName), Driver: volumespec.Docker}
+}
+
+// isTrackedAnonymous reports whether the node knows that the cluster has a record of an anonymous volume.
+// If that news is late, the data goes to the trash, and the leader activates it again.
+func (a *Agent) isTrackedAnonymous(p place) bool {
+	if label := p.label(); label != nil {
+		return label.AnonymousPath == ""
+	}
+	return slices.ContainsFunc(a.tasks(), func(t assignment.Task) bool {
+		return slices.ContainsFunc(t.Volumes, func(v assignment.Volume) bool { return v.Location.ID == p.ID })
+	})
+}
+
+// claimAnonymous keeps the removal of the container that has created a volume from taking it away from a later task.
+func (a *Agent) claimAnonymous(ctx context.Context, p place, v assignment.Volume) error {
+	if !volumerpc.IsAnonymous(p.EngineName) {
+		return nil
+	}
+	if p.present() {
+		return apierr.Unavailable("waiting for its data to return from the trash")
+	}
+	a.addFirstLabel(ctx, p, v.Label)
+	return durable.Remove(p.file(hiddenFile))
+}
+
+// keepOrTrash reports whether the anonymous volume at a target must outlive its container.
+func (a *Agent) keepOrTrash(ctx context.Context, c *engine.Storage, target string) (isKept bool, _ error) {
+	p, err := a.placeOf(ctx, anonymousLocation(c.Volumes[target].Name))
+	if err != nil || a.isTrackedAnonymous(p) { // without its lock, which an operation may hold while it waits for this removal
+		return true, err
+	}
+	isTemporary := datapath.IsTemporary(target) || c.Labels[stackspec.OneOffLabel] != ""
+	if isTemporary || !hasChanged(ctx, c, target) {
+		return false, ctx.Err()
+	}
+	return a.trash(ctx, c, target)
+}
+
+// trash turns an anonymous volume into a plain location that is set aside, unless it has been tracked meanwhile.
+func (a *Agent) trash(ctx context.Context, c *engine.Storage, target string) (isKept bool, _ error) {
+	v := c.Volumes[target]
+	l := anonymousLocation(v.Name)
 	service := c.Labels[serviceNameLabel]
 	name := service + "-" + volumerpc.AnonymousPrefix + v.Name[:8]
 	var replaced []string
 	err := a.change(ctx, l, using, func(p place) error {
+		if isKept = a.isTrackedAnonymous(p); isKept {
+			return nil
+		}
 		kept, surplus := trashedOf(p, service, c.Name)
 		if kept >= maxTrashedPerService {
 			replaced = surplus
@@ -230,23 +140,23 @@ func (a *Agent) trash(ctx context.Context, c *engine.Storage, v anonymousVolume)
 		if err := markOrigin(p, service, c.Name, kept >= maxTrashedPerService); err != nil {
 			return err
 		}
-		label := volumerpc.Label{Name: name, Trashed: true, AnonymousPath: v.Path}
+		label := volumerpc.Label{Name: name, Trashed: true, AnonymousPath: target}
 		if err := p.saveLabel(&storedLabel{Label: label}); err != nil {
 			return err
 		}
-		a.cfg.Log.Info("moving an anonymous volume to the trash", "container", c.Name, "path", v.Path, "volume", name)
+		a.cfg.Log.Info("moving an anonymous volume to the trash", "container", c.Name, "path", target, "volume", name)
 		return takeData(ctx, v.Mountpoint, p.data)
 	})
 	if err != nil {
-		return err
+		return false, err
 	}
 	for _, l.ID = range replaced {
 		a.cfg.Log.Warn("deleting an anonymous volume because the trash has too many of its service", "service", service, "location", l.ID)
 		if err := a.Delete(ctx, l); err != nil {
-			return err
+			return false, err
 		}
 	}
-	return nil
+	return isKept, nil
 }
 
 func markOrigin(p place, service, container string, isSurplus bool) error {

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"shoal/api/volumerpc"
+	"shoal/core/volumerpc"
 	"shoal/worker/engine"
 )
 
@@ -15,9 +15,12 @@ func TestDockerTrashKeepsTheFirstAnonymousVolumesAndTheLast(t *testing.T) {
 	n := newNode(t)
 	trash := func(number int, container string) (locationID string) {
 		t.Helper()
-		v := anonymousVolume{Volume: engine.Volume{Name: fmt.Sprintf("%024d%040d", number, 0), Mountpoint: filepath.Join(n.cfg.Parent, "source")}}
+		v := engine.Volume{Name: fmt.Sprintf("%024d%040d", number, 0), Mountpoint: filepath.Join(n.cfg.Parent, "source")}
 		n.sh(n.cfg.Parent, fmt.Sprint("mkdir -p source; echo ", number, " >source/number"))
-		n.ok(n.trash(n.ctx, &engine.Storage{Summary: engine.Summary{Name: container, Labels: map[string]string{serviceNameLabel: "db"}}}, v))
+		c := &engine.Storage{Volumes: map[string]engine.Volume{"/data": v}}
+		c.Summary = engine.Summary{Name: container, Labels: map[string]string{serviceNameLabel: "db"}}
+		_, err := n.trash(n.ctx, c, "/data")
+		n.ok(err)
 		return volumerpc.AnonymousPrefix + v.Name[:24]
 	}
 	const summary = "cat anonymous-*/data/number | sed -n '1p; 20,$p' | xargs"

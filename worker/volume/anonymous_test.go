@@ -1,26 +1,13 @@
 package volume
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
-	"shoal/api/assignment"
-	"shoal/internal/imagevolume"
-	"shoal/worker/engine"
+	"shoal/core/assignment"
 )
-
-// oneVolume is an engine whose volumes all have the same directory.
-type oneVolume struct {
-	volumeEngine
-	dir string
-}
-
-func (e oneVolume) Volume(_ context.Context, name string) (engine.Volume, error) {
-	return engine.Volume{Name: name, Driver: "local", Mountpoint: e.dir}, nil
-}
 
 // treeOf returns a directory with files that have these ages.
 func treeOf(t *testing.T, ages ...time.Duration) string {
@@ -37,35 +24,6 @@ func treeOf(t *testing.T, ages ...time.Duration) string {
 		}
 	}
 	return dir
-}
-
-func TestMisplacedData(t *testing.T) {
-	const written, shipped = 0, 100 * time.Hour
-	below := imagevolume.Overlap{Path: "/db/data", Target: "/db", EngineName: "v"}
-	above := imagevolume.Overlap{Path: "/db", Target: "/db/data", EngineName: "v"}
-	for name, c := range map[string]struct {
-		overlap          imagevolume.Overlap
-		anonymous, named []time.Duration
-		hasExited, want  bool
-	}{
-		"below, written":                 {overlap: below, anonymous: []time.Duration{shipped, shipped, written}, want: true},
-		"below, only the image's files":  {overlap: below, anonymous: []time.Duration{shipped}},
-		"above, a database":              {overlap: above, anonymous: []time.Duration{written}, want: true},
-		"above, empty":                   {overlap: above},
-		"above, the mount is used":       {overlap: above, anonymous: []time.Duration{written}, named: []time.Duration{shipped}},
-		"above, an application's files":  {overlap: above, anonymous: []time.Duration{shipped, shipped, written}},
-		"above, the mount is used later": {overlap: above, anonymous: []time.Duration{written}, named: []time.Duration{written}, hasExited: true, want: true},
-	} {
-		container := &engine.Storage{CreatedAt: time.Now().Add(-10 * time.Hour)}
-		if c.hasExited {
-			container.FinishedAt = time.Now().Add(-time.Minute)
-		}
-		a := &Agent{engine: oneVolume{dir: treeOf(t, c.named...)}}
-		v := anonymousVolume{Volume: engine.Volume{Mountpoint: treeOf(t, c.anonymous...)}, Overlap: c.overlap, missed: []imagevolume.Overlap{c.overlap}}
-		if got, err := a.hasMisplacedData(t.Context(), container, v); got != c.want || err != nil {
-			t.Errorf("%s: got %v, %v", name, got, err)
-		}
-	}
 }
 
 func TestKeptDirectoryFollowsNoLinkOutOfTheVolume(t *testing.T) {

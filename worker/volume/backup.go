@@ -18,8 +18,8 @@ import (
 
 	"github.com/docker/go-units"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 )
 

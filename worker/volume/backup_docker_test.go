@@ -13,9 +13,9 @@ import (
 	"github.com/containerd/errdefs"
 	"golang.org/x/sync/errgroup"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
-	"shoal/internal/tiertest"
+	"shoal/core/volumerpc"
+	"shoal/internal/test/tiertest"
 )
 
 const restic = "RESTIC_PASSWORD=secret restic --no-cache -q -r . "

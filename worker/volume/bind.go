@@ -132,10 +132,7 @@ func (a *Agent) evict(ctx context.Context, name string) error {
 	}
 	a.saveLogs(ctx, users)
 	for _, u := range users {
-		if err := a.TrashAnonymous(ctx, u.ID); err != nil {
-			return apierr.Unavailable("remove container %s from volume %s: %v", u.Name, name, err)
-		}
-		if err := a.engine.RemoveStopped(ctx, u.ID); err != nil && !errdefs.IsNotFound(err) {
+		if err := a.removeContainer(ctx, u.ID, name, a.engine.RemoveStopped); ignoreNotFound(err) != nil {
 			return apierr.Unavailable("remove container %s from volume %s: %v", u.Name, name, err)
 		}
 	}
@@ -155,7 +152,8 @@ func (a *Agent) saveLogs(ctx context.Context, users []engine.VolumeUser) {
 	}
 }
 
-// running returns the running and paused containers of an engine volume, which may be "".
+// running returns the running and paused containers of an engine volume, which may be "". A host path
+// stays where it is whatever happens to its volume, so only its writers count.
 func (a *Agent) running(ctx context.Context, name string) (running []engine.VolumeUser, _ error) {
 	if name == "" {
 		return nil, nil
@@ -165,7 +163,8 @@ func (a *Agent) running(ctx context.Context, name string) (running []engine.Volu
 		return nil, fmt.Errorf("list the containers of volume %s: %w", name, err)
 	}
 	for _, u := range users {
-		if u.State == engine.Running {
+		onlyReadsPath := filepath.IsAbs(name) && !u.Writable[name]
+		if u.State == engine.Running && !onlyReadsPath {
 			running = append(running, u)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/volumerpc"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 )
 

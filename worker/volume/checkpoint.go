@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/hostinfo"
+	"shoal/internal/host/hostinfo"
 )
 
 // The final pass of a copy need not read the files that have not changed since before the first
@@ -30,7 +30,7 @@ type checkpoint struct {
 	BootTime time.Time // changes when that clock is set
 }
 
-// sourceScan describes a source for one pass. Nodes below feature level 3 know only the usage.
+// sourceScan describes a source for one pass.
 type sourceScan struct {
 	usage
 	Checkpoint *checkpoint `json:",omitempty"` // taken before a first pass

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 )
 
 // lookalikes creates files that differ only in their data, and a larger one that never changes.

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/api/volumerpc"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 )
 

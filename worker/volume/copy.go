@@ -13,16 +13,16 @@ import (
 	"strconv"
 	"strings"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 )
 
 // source is a location that is being read.
 type source struct {
 	data       string
-	engineName string // empty while containers cannot mount it
+	engineName string // or host path; empty while containers cannot mount it
 }
 
 // read opens a location. The context ends if it is deleted or overwritten.

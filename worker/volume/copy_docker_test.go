@@ -17,10 +17,10 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
-	"shoal/api/assignment"
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
-	"shoal/internal/tiertest"
+	"shoal/core/assignment"
+	"shoal/core/volumerpc"
+	"shoal/internal/test/tiertest"
 	"shoal/worker/engine/enginetest"
 )
 

@@ -3,11 +3,13 @@ package volume
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"shoal/internal/apierr"
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 	"shoal/worker/engine"
 )
 
@@ -22,11 +24,28 @@ func (a *Agent) createVolume(ctx context.Context, v engine.Volume) (engine.Volum
 	if err := durable.Write(a.creationMarker(v.Name), nil); err != nil {
 		a.cfg.Log.Warn("cannot record the creation of a volume", "volume", v.Name, "error", err) // a full disk must not stop its task
 	}
-	created, err := a.engine.CreateVolume(ctx, v)
+	created, err := a.createDurably(ctx, v)
 	if err != nil {
 		return created, err
 	}
 	return created, durable.Remove(a.creationMarker(v.Name))
+}
+
+// createDurably creates an engine volume and flushes its options, which the engine does not do.
+// An engine fails to start if a power cut has left that file empty.
+func (a *Agent) createDurably(ctx context.Context, v engine.Volume) (engine.Volume, error) {
+	created, err := a.engine.CreateVolume(ctx, v)
+	if err != nil || created.Driver != "local" {
+		return created, err
+	}
+	shell := filepath.Dir(created.Mountpoint)
+	if options, err := os.Open(filepath.Join(shell, engineOptionsFile)); err == nil { // a volume without options has none
+		defer options.Close()
+		if err := options.Sync(); err != nil {
+			return created, err
+		}
+	}
+	return created, errors.Join(durable.SyncDir(shell), durable.SyncDir(filepath.Dir(shell)))
 }
 
 // removeHalfCreated removes what an interrupted createVolume has left, unless it has data or a container.

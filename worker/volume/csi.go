@@ -10,11 +10,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/api/assignment"
-	"shoal/api/volumerpc"
+	"shoal/core/assignment"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 	"shoal/worker/engine"
-	"shoal/worker/internal/csi"
+	"shoal/worker/volume/csi"
 )
 
 const (

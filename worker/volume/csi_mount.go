@@ -15,12 +15,12 @@ import (
 	"github.com/docker/go-units"
 	"golang.org/x/sys/unix"
 
-	"shoal/api/assignment"
-	"shoal/api/volumerpc"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/durable"
-	"shoal/internal/taskstate"
+	"shoal/internal/host/durable"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"reflect"
 
-	"shoal/api/volumerpc"
-	"shoal/internal/durable"
+	"shoal/core/volumerpc"
+	"shoal/internal/host/durable"
 )
 
 // diskRecordFile is in the default parent, so it survives a reboot and leaving the cluster.

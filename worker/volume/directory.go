@@ -4,10 +4,10 @@ import (
 	"context"
 	"path/filepath"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 )
 
 // directoryDriver keeps the data in a directory, which containers mount through an engine
@@ -112,7 +112,7 @@ func (directoryDriver) examine(_ context.Context, p place, s *survey) (finding, 
 	if !p.present() {
 		return finding{place: p}, ignoreNotFound(p.missing())
 	}
-	seen := volumerpc.Observation{Exists: true, Empty: p.External && isEmpty(p.data), InUse: s.inUse[p.EngineName] && p.mountable()}
+	seen := volumerpc.Observation{Exists: true, Empty: p.External && isEmpty(p.data), InUse: s.inUse[p.mountSource()] && p.mountable()}
 	return finding{Observation: seen, place: p, data: p.data}, nil
 }
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"shoal/internal/apierr"
-	"shoal/internal/shellword"
+	"shoal/internal/text/shellword"
 	"shoal/worker/engine"
 )
 

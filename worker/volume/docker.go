@@ -78,6 +78,9 @@ func (v *plainVolume) matches(identity string) bool {
 }
 
 func (a *Agent) findPlain(ctx context.Context, name string) (*plainVolume, error) {
+	if err := a.resumeRecreation(ctx, name); err != nil {
+		return nil, err
+	}
 	v, err := a.findVolume(ctx, name)
 	if v == nil {
 		return nil, err
@@ -148,7 +151,11 @@ func (d dockerDriver) activate(ctx context.Context, p place) (string, error) {
 	labels := map[string]string{}
 	maps.Copy(labels, r.Labels)
 	labels[stagedLabel] = p.ID
-	created, err := d.agent.createVolume(ctx, engine.Volume{Name: r.Name, Driver: "local", Labels: labels, Options: r.Options})
+	options := r.Options
+	if options == nil {
+		options = protectedOptions()
+	}
+	created, err := d.agent.createVolume(ctx, engine.Volume{Name: r.Name, Driver: "local", Labels: labels, Options: options})
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("create volume %s: %w", r.Name, err)
@@ -315,6 +322,7 @@ func (dockerDriver) examine(ctx context.Context, p place, s *survey) (finding, e
 		f.Exists, f.data = true, p.data
 	case v.matches(p.Identity):
 		f.InUse = s.inUse[p.EngineName]
+		s.notePrunable(p, v)
 		if v.Options["device"] == "" {
 			f.data = v.Mountpoint
 		}

@@ -29,7 +29,7 @@ type driver interface {
 	// examine fails unless it is certain whether the data exists.
 	examine(ctx context.Context, p place, s *survey) (finding, error)
 	// activeAs reports whether tasks can mount a location, and returns it with the name and
-	// identity that it has for them. Data that shoal does not hold itself is never active.
+	// identity that it has for them. A registered directory is never active.
 	activeAs(ctx context.Context, p place, find plainFinder) (volumespec.Location, bool, error)
 }
 
@@ -43,6 +43,8 @@ func (a *Agent) driver(p place) driver {
 		return dockerDriver{a}
 	case volumespec.Directory, volumespec.XFS, volumespec.Shared:
 		return directoryDriver{a}
+	case volumespec.Host:
+		return hostDriver{directoryDriver{a}}
 	case volumespec.NFS:
 		return nfsDriver{directoryDriver{a}}
 	case volumespec.CSI:

@@ -14,10 +14,10 @@ import (
 	"strings"
 	"sync"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
-	"shoal/internal/untar"
+	"shoal/internal/host/untar"
 )
 
 var _ volumerpc.FileAgent = (*Agent)(nil)
@@ -33,6 +33,8 @@ type fileTree interface {
 	list(ctx context.Context, name string, visit func(volumespec.File)) error
 	// copyFile writes the content of a regular file.
 	copyFile(ctx context.Context, name string, w io.Writer) error
+	// walkBelow visits all that is below a directory, and each directory before its entries.
+	walkBelow(ctx context.Context, dir string, visit func(volumespec.File) error) error
 	// packBelow adds all that is below a directory to an archive.
 	packBelow(ctx context.Context, dir string, w *tar.Writer) error
 }
@@ -95,22 +97,38 @@ func (a *Agent) ReadFiles(ctx context.Context, r volumerpc.FilesRequest, w io.Wr
 		if err != nil {
 			return err
 		}
-		archive := tar.NewWriter(w)
-		for _, f := range entries {
-			if err := archive.WriteHeader(headerOf(f)); err != nil {
-				return err
-			}
-		}
-		if isFile := len(entries) > 0 && entries[len(entries)-1].Mode.IsRegular(); isFile {
-			err = tree.copyFile(ctx, r.Path, archive)
-		} else {
-			err = tree.packBelow(ctx, r.Path, archive)
-		}
-		if err != nil {
+		return selection{tree, r.Path, entries}.pack(ctx, w)
+	})
+}
+
+// selection is a file or directory of a tree.
+type selection struct {
+	tree fileTree
+	path string
+	// entries are some of its parents, from the top, and then itself, which is optional for the root.
+	entries []volumespec.File
+}
+
+func (s selection) isFile() bool {
+	return len(s.entries) > 0 && s.entries[len(s.entries)-1].Mode.IsRegular()
+}
+
+func (s selection) pack(ctx context.Context, w io.Writer) (err error) {
+	archive := tar.NewWriter(w)
+	for _, f := range s.entries {
+		if err := archive.WriteHeader(headerOf(f)); err != nil {
 			return err
 		}
-		return archive.Close()
-	})
+	}
+	if s.isFile() {
+		err = s.tree.copyFile(ctx, s.path, archive)
+	} else {
+		err = s.tree.packBelow(ctx, s.path, archive)
+	}
+	if err != nil {
+		return err
+	}
+	return archive.Close()
 }
 
 // lookUp returns the entries from the root, without it, down to a file or directory. It follows no link.
@@ -154,40 +172,129 @@ func headerOf(f volumespec.File) *tar.Header {
 }
 
 // RestoreFiles implements volumerpc.FileAgent.
-func (a *Agent) RestoreFiles(ctx context.Context, r volumerpc.FilesRequest, report volumerpc.Report) (volumerpc.Result, error) {
+func (a *Agent) RestoreFiles(ctx context.Context, r volumerpc.FilesRequest, report volumerpc.Report) (result volumerpc.Result, _ error) {
 	// This ends the call of a former leader, which uses the same temporary names.
 	ctx, unlock, err := a.locks.acquire(ctx, filling, "files of "+r.Into.ID)
 	if err != nil {
-		return volumerpc.Result{}, err
+		return result, err
 	}
 	defer unlock()
 	ctx, volume, release, err := a.read(ctx, r.Into)
 	if err != nil {
-		return volumerpc.Result{}, err
+		return result, err
 	}
 	defer release()
+	live, err := os.OpenRoot(volume.data)
+	if err != nil {
+		return result, err
+	}
+	defer live.Close()
 
+	var count untar.Count
+	result.Trashed, err = a.withTrash(ctx, r.Trash, func(ctx context.Context, trash string) error {
+		return a.withTree(ctx, r, func(ctx context.Context, tree fileTree) (err error) {
+			count, err = fileRestore{live, trash, report}.run(ctx, tree, r.Path)
+			return err
+		})
+	})
+	result.Bytes = []int64{count.Bytes}
+	if count.Files != 1 {
+		result.Note = fmt.Sprint(count.Files, " files")
+	}
+	return result, err
+}
+
+// withTrash calls use with the directory of a location, which stays only if it is not empty afterwards.
+// For a location without an ID, the directory is "".
+func (a *Agent) withTrash(ctx context.Context, l volumespec.Location, use func(ctx context.Context, dir string) error) (hasFiles bool, _ error) {
+	if l.ID == "" {
+		return false, use(ctx, "")
+	}
+	err := a.fill(ctx, l, func(ctx context.Context, p place) error {
+		err := use(ctx, p.data)
+		hasFiles = !isEmpty(p.data)
+		if hasFiles {
+			return err
+		}
+		return errors.Join(err, discard(p.dir))
+	})
+	return hasFiles, err
+}
+
+// fileRestore writes files into a volume that is in use.
+type fileRestore struct {
+	live   *os.Root
+	trash  string           // the directory for replaced files; may be ""
+	report volumerpc.Report // may be nil
+}
+
+func (r fileRestore) run(ctx context.Context, tree fileTree, name string) (untar.Count, error) {
+	files, err := r.prepare(ctx, tree, name)
+	if err != nil {
+		return untar.Count{}, err
+	}
+	options := untar.Options{Owners: true, NoFollow: true, Sync: true, TempName: restoringName}
+	if r.trash != "" {
+		root, err := os.OpenRoot(r.trash)
+		if err != nil {
+			return untar.Count{}, err
+		}
+		defer root.Close()
+		options.BeforeReplace = fileTrash{r.live, root, untar.NewWriter(root, options)}.keep
+	}
+	return r.extract(ctx, files, options)
+}
+
+// prepare refuses a restore that cannot succeed. It leaves out the parents that exist, which keep their owners.
+func (r fileRestore) prepare(ctx context.Context, tree fileTree, name string) (selection, error) {
+	files := selection{tree: tree, path: name}
+	entries, err := lookUp(ctx, tree, name)
+	if name == "." {
+		entries, err = tree.stat(ctx, []string{name})
+	}
+	if err != nil {
+		return files, err
+	}
+	survey := &fileSurvey{live: r.live}
+	for _, f := range entries {
+		isPresent, err := survey.visit(f)
+		if err != nil {
+			return files, err
+		}
+		if !isPresent || f.Path == name {
+			files.entries = append(files.entries, f)
+		}
+	}
+	if !files.isFile() {
+		err = tree.walkBelow(ctx, name, func(f volumespec.File) error {
+			_, err := survey.visit(f)
+			return err
+		})
+	}
+	if err != nil {
+		return files, err
+	}
+	return files, survey.checkSpace(r.trash)
+}
+
+func (r fileRestore) extract(ctx context.Context, files selection, options untar.Options) (untar.Count, error) {
 	archive, in := io.Pipe()
 	var reader sync.WaitGroup
 	var readErr error
 	reader.Go(func() {
-		readErr = a.ReadFiles(ctx, r, &progressWriter{ctx: ctx, w: in, report: report})
+		readErr = files.pack(ctx, &progressWriter{ctx: ctx, w: in, report: r.report})
 		_ = in.Close() // it never fails
 	})
-	count, err := untar.Extract(archive, volume.data, untar.Options{Owners: true, Sync: true, TempName: restoringName})
+	count, err := untar.Extract(archive, r.live.Name(), options)
 	archive.Close()
 	reader.Wait()
 	if errors.Is(err, untar.ErrIncomplete) && readErr != nil {
 		err = readErr
 	}
-	if err == nil {
-		err = flush(volume.data)
+	if err != nil {
+		return count, err
 	}
-	note := fmt.Sprint(count.Files, " files")
-	if count.Files == 1 {
-		note = ""
-	}
-	return volumerpc.Result{Bytes: []int64{count.Bytes}, Note: note}, err
+	return count, flush(r.live.Name())
 }
 
 // progressWriter reports what it has written, and fails once its context has ended.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 )
 
 func TestDockerSingleFiles(t *testing.T) {
@@ -28,6 +28,8 @@ func TestDockerSingleFiles(t *testing.T) {
 		t.Log(name)
 		n.checkListing(source)
 		n.checkFileRestore(source, original)
+		n.checkReplacedFiles(source)
+		n.checkRefusedFileRestores(source)
 	}
 }
 
@@ -79,6 +81,10 @@ func (n *node) checkFileRestore(r volumerpc.FilesRequest, original string) {
 	n.fails(err, func(err error) bool { return errors.Is(err, context.Canceled) }, "")
 	n.want(data, "cat a/big; ls -A a", "good\nb c\nbig")
 
+	n.sh(data, "chown -R 0:0 a; chmod -R 700 a")
+	n.ok(restore("a/b c"))
+	n.want(data, "stat -c '%a %u' a 'a/b c'", "2700 0\n755 12")
+
 	n.sh(data, "echo newer >newer")
 	n.ok(restore("a"))
 	n.want(data, describe, n.sh(original, describe))
@@ -86,6 +92,62 @@ func (n *node) checkFileRestore(r volumerpc.FilesRequest, original string) {
 
 	outside := n.t.TempDir()
 	n.sh(data, "ln -s "+outside+" other")
-	n.fails(restore("."), func(err error) bool { return err != nil }, "escapes")
+	n.fails(restore("."), errdefs.IsConflict, `"other" was a directory, and is a symbolic link`)
 	n.want(outside, "ls -A", "")
+}
+
+func (n *node) checkReplacedFiles(r volumerpc.FilesRequest) {
+	var data string
+	r.Into, data = n.active(directory)
+	r.Trash = n.location(directory)
+	r.Path = "."
+	restore := func(wantTrash bool) {
+		n.t.Helper()
+		result, err := n.RestoreFiles(n.ctx, r, nil)
+		n.ok(err)
+		if seen, _ := n.observe(r.Trash); result.Trashed != wantTrash || seen.Exists != wantTrash {
+			n.t.Fatalf("the result is %+v, and the trash %+v", result, seen)
+		}
+	}
+	restore(false)
+	restore(false)
+
+	const sameSizeAndTime = `echo uno >'a/b c/one'; touch -d 2020-01-02 'a/b c/one'`
+	n.sh(data, sameSizeAndTime+"; echo newer >a/big; ln -sfn /root a/etc; rm other/two; ln -s ../a/big other/two")
+	restore(true)
+	restore(true) // as a new leader repeats the call
+	n.sh(data, "echo newest >a/big")
+	restore(true)
+	trash := n.data(r.Trash)
+	n.want(trash, `find . ! -type d -printf '%p %l\n' | LC_ALL=C sort | xargs`, "./a/b c/one ./a/big ./a/big.~2~ ./a/etc /root ./other/two ../a/big")
+	n.want(trash, `cat 'a/b c/one' a/big*; stat -c '%a %u' a 'a/b c/one'`, "uno\nnewer\nnewest\n2750 12\n4710 12")
+	n.want(data, "cat 'a/b c/one' other/two; stat -c %s a/big", "one\ntwo\n3145728")
+}
+
+func (n *node) checkRefusedFileRestores(r volumerpc.FilesRequest) {
+	const describe = `find . -mindepth 1 -printf '%p %y %s %U\n' | sort`
+	onDisk := func(size string) volumespec.Storage {
+		return volumespec.Storage{Driver: volumespec.Directory, Path: n.tmpfs(size)}
+	}
+	small, tight := onDisk("2m"), onDisk("5m")
+	for _, c := range []struct {
+		volume, trash      volumespec.Storage
+		script, path, want string
+	}{
+		{small, directory, "", "a", "for the files: 3."},
+		{directory, small, "mkdir a; head -c 3M /dev/zero >a/big", "a", "for the files that go to the trash: 3MiB needed"},
+		{tight, tight, "mkdir a; head -c 1500K /dev/zero >a/big", "a/big", "for the files and those that they replace"},
+		{directory, directory, "mkdir rel; echo live >rel/big; ln -s rel a", "a/big", `"a" was a directory, and is a symbolic link`},
+		{directory, directory, "mkdir a rel; echo live >a/big; ln -s ../rel a/'b c'", "a", `"a/b c" was a directory, and is a symbolic link`},
+		{directory, directory, "mkdir -p other/two", ".", `"other/two" was a file, and is a directory`},
+	} {
+		var data string
+		r.Into, data = n.active(c.volume)
+		r.Trash = n.location(c.trash)
+		r.Path = c.path
+		before := n.sh(data, c.script+"\n"+describe)
+		_, err := n.RestoreFiles(n.ctx, r, nil)
+		n.fails(err, func(err error) bool { return errdefs.IsFailedPrecondition(err) || errdefs.IsConflict(err) }, c.want)
+		n.want(data, describe, before)
+	}
 }

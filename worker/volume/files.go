@@ -14,9 +14,9 @@ import (
 	"github.com/docker/go-units"
 	"golang.org/x/sys/unix"
 
-	"shoal/api/volumerpc"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 )
 
 // exists errs on the side of true, because callers overwrite what does not exist.

@@ -20,9 +20,9 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"golang.org/x/time/rate"
 
-	"shoal/api/assignment"
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/assignment"
+	"shoal/core/volumerpc"
 	"shoal/internal/backoff"
 	"shoal/internal/id"
 	"shoal/worker/engine"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 )
 
 func TestDockerCopiesLeaveHeadroom(t *testing.T) {
@@ -38,7 +38,7 @@ func TestDockerCopiesLeaveHeadroom(t *testing.T) {
 	_, err := n.Copy(n.ctx, volumerpc.CopyRequest{From: from, To: n.location(s), Final: true, Headroom: &room}, nil)
 	n.fails(err, errdefs.IsFailedPrecondition, full)
 
-	// An older leader sends no reservations.
+	// A request without reservations.
 	n.ok(take(n.location(s), volumerpc.Headroom{}))
 	n.ok(take(n.location(s), volumerpc.Headroom{}))
 	n.fails(take(n.location(s), volumerpc.Headroom{}), errdefs.IsFailedPrecondition, "and 4MiB must stay free")

@@ -18,7 +18,10 @@ type volumeEngine interface {
 	RemoveVolume(ctx context.Context, name string) error
 	CheckVolumePlugin(ctx context.Context, name string) error
 	VolumeUsers(ctx context.Context, name string) ([]engine.VolumeUser, error)
+	Storage(ctx context.Context, id string) (*engine.Storage, error)
+	Remove(ctx context.Context, id string) error
 	RemoveStopped(ctx context.Context, id string) error
+	RemoveKeepingVolumes(ctx context.Context, id string) error
 	Pause(ctx context.Context, id string) error
 	Unpause(ctx context.Context, id string) error
 	Exec(ctx context.Context, id string, o container.ExecOptions) (engine.Output, error)

@@ -7,21 +7,26 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/api/assignment"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/core/assignment"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
-	"shoal/internal/imagevolume"
+	"shoal/internal/host/durable"
 	"shoal/worker/engine"
+	"shoal/worker/imagevolume"
 )
 
 const (
 	// keepersFile has the task that last kept a VOLUME in a location, by service and directory.
 	keepersFile = "keepers.json"
+	// hiddenFile marks an anonymous volume whose place a named one has taken, so that its data is offered only once.
+	hiddenFile = "hidden"
 
 	taskNameLabel = "com.docker.swarm.task.name"
 )
@@ -59,45 +64,24 @@ func (a *Agent) MayKeep(ctx context.Context, t assignment.Task, o imagevolume.Ov
 		case !isDirectoryPath(s.data, o.Dir()):
 			return nil
 		case !isKeepable(v, o):
-			mayKeep = isTemporary && hasFile(ctx, filepath.Join(s.data, o.Dir()), func(fs.FileInfo) bool { return true })
+			mayKeep = isTemporary && hasFile(ctx, filepath.Join(s.data, o.Dir()), func(string, fs.FileInfo) bool { return true })
 			return nil
 		}
-		mayKeep, err = a.mayWrite(ctx, p, t, v, o)
+		mayKeep, err = a.mayWrite(p, t, v, o)
 		return err
 	})
 	return mayKeep, rejection(v, err)
 }
 
 // mayWrite reports whether other tasks allow t to use the directory.
-func (a *Agent) mayWrite(ctx context.Context, p place, t assignment.Task, v assignment.Volume, o imagevolume.Overlap) (bool, error) {
+func (a *Agent) mayWrite(p place, t assignment.Task, v assignment.Volume, o imagevolume.Overlap) (bool, error) {
 	switch {
 	case !isKeepable(v, o) || !o.IsBelow():
 		return isKeepable(v, o), nil
-	case t.Job: // what it writes there would keep the data of a service from moving in
-		isAwaited, err := a.awaitsData(ctx, o)
-		return !isAwaited, err
-	case v.Sole:
+	case t.Job, v.Sole:
 		return true, nil
 	}
 	return a.becomeKeeper(p, t, o.Dir())
-}
-
-// awaitsData reports whether a container of an earlier version runs with an anonymous volume in place of the directory.
-func (a *Agent) awaitsData(ctx context.Context, o imagevolume.Overlap) (bool, error) {
-	users, err := a.running(ctx, o.EngineName)
-	for _, u := range users {
-		if u.Labels[a.cfg.TaskLabel] == "" || u.Labels[imagevolume.Label] != "" {
-			continue
-		}
-		c, err := a.cfg.Engine.Storage(ctx, u.ID)
-		if ignoreNotFound(err) != nil {
-			return false, err
-		}
-		if err == nil && slices.ContainsFunc(anonymousVolumes(c), func(v anonymousVolume) bool { return v.Overlap == o }) {
-			return true, nil
-		}
-	}
-	return false, err
 }
 
 // namesDevice reports whether a mount creates a volume that only the engine can mount.
@@ -137,35 +121,92 @@ func (a *Agent) Fill(ctx context.Context, t assignment.Task, containerID string)
 	if err != nil {
 		return err
 	}
+	if err := a.updateImageFiles(ctx, t, c); err != nil {
+		return err
+	}
 	layout, _ := imagevolume.LayoutOf(c.Labels)
+	if len(layout.Overlaps) == 0 {
+		return nil
+	}
 	previous, err := a.previousContainer(ctx, t, c)
 	if err != nil {
 		return err
-	}
-	var inherited []anonymousVolume
-	if previous != nil {
-		if inherited, err = a.anonymousWithData(ctx, previous); err != nil {
-			return err
-		}
 	}
 	for _, o := range layout.Overlaps {
 		v, isTracked := volumeNamed(t.Volumes, o.EngineName)
 		if !isTracked || !o.Kept || o.ReadOnly {
 			continue
 		}
-		k := keptDir{Overlap: o, container: c}
-		if i := slices.IndexFunc(inherited, func(v anonymousVolume) bool { return v.Path == o.Path }); i >= 0 {
-			if previous.State == engine.Running {
-				return apierr.Unavailable("waiting for container %s to stop", previous.Name)
-			}
-			k.inherited = inherited[i].Mountpoint
-			k.previousID = previous.ID
-		}
-		if err := a.change(ctx, v.Location, using, func(p place) error { return a.fillKept(ctx, p, k) }); err != nil {
-			return fillError(v, o, err)
+		if err := a.fillAfter(ctx, v, keptDir{Overlap: o, container: c}, previous); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// fillAfter offers a kept directory the data that its slot has had in an anonymous volume. previous may be nil.
+func (a *Agent) fillAfter(ctx context.Context, v assignment.Volume, k keptDir, previous *engine.Storage) error {
+	hidden := a.hiddenAnonymous(ctx, k.container, k.Overlap)
+	switch {
+	case hasAnonymousData(ctx, previous, k.Path) && previous.Volumes[k.Path].Name != k.EngineName:
+		if previous.State == engine.Running {
+			return apierr.Unavailable("waiting for container %s to stop", previous.Name)
+		}
+		k.inherited = previous.Volumes[k.Path].Mountpoint
+		k.previousID = previous.ID
+	case hidden != nil:
+		k.inherited = hidden.data
+	}
+	err := a.change(ctx, v.Location, using, func(p place) error { return a.fillKept(ctx, p, k) })
+	if err == nil && hidden != nil {
+		err = durable.Write(hidden.file(hiddenFile), nil)
+	}
+	if err != nil {
+		return fillError(v, k.Overlap, err)
+	}
+	return nil
+}
+
+// hasAnonymousData reports whether a container, which may be nil, has had data at a path without naming a volume for it.
+func hasAnonymousData(ctx context.Context, c *engine.Storage, path string) bool {
+	if c == nil {
+		return false
+	}
+	layout, _ := imagevolume.LayoutOf(c.Labels)
+	return slices.Contains(layout.Anonymous, path) || isOwnAnonymous(c, path) && hasChanged(ctx, c, path)
+}
+
+// hiddenAnonymous returns the tracked anonymous volume that the slot of c has last had in place of a named one, or nil.
+// Its container may be gone. The data of the result is the volume's directory.
+func (a *Agent) hiddenAnonymous(ctx context.Context, c *engine.Storage, o imagevolume.Overlap) *place {
+	_, parent, err := a.roots(ctx)
+	if err != nil {
+		return nil
+	}
+	slot := strings.TrimSuffix(slotOf(c.Labels[taskNameLabel]), ".")
+	dirs, _ := filepath.Glob(filepath.Join(parent, volumerpc.AnonymousPrefix+"*")) // fails only for a malformed pattern
+	for _, dir := range dirs {
+		p := place{dir: dir}
+		label := p.label()
+		isOfSlot := label != nil && !label.Trashed && label.Target == o.Path && slices.Contains(label.Slots, slot)
+		isUnnamed := isOfSlot && strings.HasPrefix(label.Name, strings.TrimSuffix(slot, filepath.Ext(slot))+"-")
+		if !isUnnamed || label.EngineName == o.EngineName || exists(p.file(hiddenFile)) {
+			continue
+		}
+		if v, _ := a.findPlain(ctx, label.EngineName); v.matches(label.Identity) { // nil after an error
+			p.data = v.Mountpoint
+			return &p
+		}
+	}
+	return nil
+}
+
+func volumeNamed(volumes []assignment.Volume, engineName string) (assignment.Volume, bool) {
+	i := slices.IndexFunc(volumes, func(v assignment.Volume) bool { return v.Location.EngineName == engineName })
+	if i < 0 {
+		return assignment.Volume{}, false
+	}
+	return volumes[i], true
 }
 
 // fillError makes the task wait if the cause can pass, such as a full disk. Failing it would
@@ -238,7 +279,7 @@ func (a *Agent) fillKept(ctx context.Context, p place, k keptDir) error {
 	return a.moveIntoKept(ctx, in, k, needsImage)
 }
 
-// moveIntoKept prefers the inherited data, unless that would replace other data. It then stays for the trash.
+// moveIntoKept prefers the inherited data, unless that would replace other data. The anonymous volume stays as it is.
 func (a *Agent) moveIntoKept(ctx context.Context, in incoming, k keptDir, needsImage bool) error {
 	_, release, err := a.locks.acquire(ctx, using, "container/"+k.previousID)
 	if err != nil {
@@ -246,11 +287,14 @@ func (a *Agent) moveIntoKept(ctx context.Context, in incoming, k keptDir, needsI
 	}
 	defer release()
 	hasInherited := isDir(k.inherited) && !isEmpty(k.inherited) // its container may have been removed since
-	return a.withFreshVolume(ctx, k, func(fresh string) error {
+	return a.withFreshVolume(ctx, k.container, k.Path, func(fresh string) error {
 		switch {
 		case hasInherited && isSubset(filepath.Join(in.data, in.dir), fresh):
-			a.cfg.Log.Info("moving an anonymous volume into a named one", "container", k.container.Name, "path", k.Path)
-			return in.replace(ctx, k.inherited)
+			a.cfg.Log.Info("copying an anonymous volume into a named one", "container", k.container.Name, "path", k.Path)
+			if err := copyDurably(ctx, k.inherited, fresh); err != nil {
+				return err
+			}
+			return in.replace(ctx, fresh)
 		case needsImage:
 			return in.replace(ctx, fresh)
 		}
@@ -259,17 +303,17 @@ func (a *Agent) moveIntoKept(ctx context.Context, in incoming, k keptDir, needsI
 }
 
 // withFreshVolume calls use with the directory of a new anonymous volume, as the engine fills it from the image.
-func (a *Agent) withFreshVolume(ctx context.Context, k keptDir, use func(dir string) error) error {
+func (a *Agent) withFreshVolume(ctx context.Context, like *engine.Storage, path string, use func(dir string) error) error {
 	name := fmt.Sprintf("shoal-volume-probe-%.6x", sha256.Sum256([]byte(a.cfg.StateDir)))
 	_, release, err := a.locks.acquire(ctx, using, "container/"+name)
 	if err != nil {
 		return err
 	}
 	defer release()
-	return a.cfg.Engine.WithFreshVolumes(ctx, name, k.container, func(volumes map[string]engine.Volume) error {
-		fresh, ok := volumes[k.Path]
+	return a.cfg.Engine.WithFreshVolumes(ctx, name, like, path, func(volumes map[string]engine.Volume) error {
+		fresh, ok := volumes[path]
 		if !ok {
-			return apierr.Precondition("the engine creates no local volume at %s; mount a volume there", k.Path)
+			return apierr.Precondition("the engine creates no local volume at %s; mount a volume there", path)
 		}
 		return use(fresh.Mountpoint)
 	})

@@ -9,12 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 	"shoal/worker/engine"
 )
 
@@ -187,6 +186,11 @@ type cachedVolume struct {
 // would wait for every plugin and every mounted file server.
 func (s *survey) lookUp(ctx context.Context, name string) (*plainVolume, error) {
 	a := s.agent
+	release, err := a.holdStill(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
 	shell, err := identityOf(filepath.Join(s.engineDir, name))
 	if shell == "" || name == "" {
 		return nil, err
@@ -220,21 +224,18 @@ func (s *survey) plainVolumes(ctx context.Context) (list []volumerpc.EngineVolum
 	for _, entry := range entries {
 		name := entry.Name()
 		names[name] = true
-		if !entry.IsDir() || anonymous(name) || len(list) == maxEngineVolumes {
+		if !entry.IsDir() || volumerpc.IsAnonymous(name) || len(list) == maxEngineVolumes {
 			continue
 		}
 		if v, err := s.lookUp(ctx, name); err == nil && v.matches("") && volumespec.OnLocalDisk(v.Driver, v.Options) {
-			list = append(list, volumerpc.EngineVolume{Name: name, Identity: v.identity, External: len(v.Options) > 0})
+			isExternal := len(v.Options) > 0 && !isProtected(v.Volume)
+			list = append(list, volumerpc.EngineVolume{Name: name, Identity: v.identity, External: isExternal})
 		}
 	}
 	s.agent.mu.Lock()
 	defer s.agent.mu.Unlock()
 	maps.DeleteFunc(s.agent.known, func(name string, _ cachedVolume) bool { return !names[name] })
 	return list, nil
-}
-
-func anonymous(name string) bool {
-	return len(name) == 64 && strings.Trim(name, "0123456789abcdef") == ""
 }
 
 // remoteVolumes names the volumes that are not on a local disk. Only the engine's list has
@@ -244,7 +245,7 @@ func (a *Agent) remoteVolumes(ctx context.Context) []string {
 		list, complete, err := a.engine.Volumes(a.stopped)
 		var names []string
 		for _, v := range list {
-			if !anonymous(v.Name) && v.Labels[locationLabel] == "" && !volumespec.OnLocalDisk(v.Driver, v.Options) {
+			if !volumerpc.IsAnonymous(v.Name) && v.Labels[locationLabel] == "" && !volumespec.OnLocalDisk(v.Driver, v.Options) {
 				names = append(names, v.Name)
 			}
 		}

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 )
 
 // storedLabel is the content of labelFile.
@@ -47,7 +48,7 @@ func (p place) lastName() string {
 func (s *survey) compare(ctx context.Context, f *finding) error {
 	p := f.place
 	want, ok := s.request.Labels[p.ID]
-	if !ok || p.External || p.Traits().Opaque {
+	if !ok || !p.hasLabel() {
 		return nil
 	}
 	l, active, err := s.agent.driver(p).activeAs(ctx, p, s.lookUp)
@@ -73,7 +74,7 @@ func (s *survey) compare(ctx context.Context, f *finding) error {
 
 // addFirstLabel labels an active location that no inventory has labelled yet. A failure does not stop the task.
 func (a *Agent) addFirstLabel(ctx context.Context, p place, label *volumerpc.Label) {
-	if label == nil || p.External || p.Traits().Opaque || exists(p.file(labelFile)) {
+	if label == nil || !p.hasLabel() || exists(p.file(labelFile)) {
 		return
 	}
 	stored := &storedLabel{Label: *label}
@@ -90,7 +91,7 @@ func (a *Agent) addFirstLabel(ctx context.Context, p place, label *volumerpc.Lab
 }
 
 func (p place) saveLabel(l *storedLabel) error {
-	if p.Traits().Plain && !l.Trashed {
+	if isElsewhere := p.Traits().Plain || p.Driver == volumespec.Host; isElsewhere && !l.Trashed {
 		if err := p.makeDir(); err != nil {
 			return err
 		}

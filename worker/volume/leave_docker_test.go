@@ -10,8 +10,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/assignment"
 	"shoal/api/volumespec"
+	"shoal/core/assignment"
 	"shoal/worker/engine/enginetest"
 )
 

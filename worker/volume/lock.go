@@ -60,6 +60,20 @@ func (l *locks) acquire(ctx context.Context, m mode, keys ...string) (context.Co
 	}
 }
 
+// acquireIfFree takes keys for changing, unless any of them is held. It supersedes nothing.
+func (l *locks) acquireIfFree(keys ...string) (release func(), isFree bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, other := range l.held {
+		if slices.ContainsFunc(keys, func(k string) bool { return slices.Contains(other.keys, k) }) {
+			return nil, false
+		}
+	}
+	h := &holder{mode: changing, keys: keys, cancel: func(error) {}, released: make(chan struct{})}
+	l.held = append(l.held, h)
+	return func() { l.release(h) }, true
+}
+
 // try returns a holder to wait for, or nil if h now holds its keys.
 func (l *locks) try(h *holder) (blocker *holder) {
 	l.mu.Lock()

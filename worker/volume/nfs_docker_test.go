@@ -10,9 +10,9 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/api/assignment"
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/assignment"
+	"shoal/core/volumerpc"
 	"shoal/internal/id"
 )
 

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"shoal/api/volumerpc"
+	"shoal/core/volumerpc"
 )
 
 // rsync writes a changed file whole, and the files of a database are large and always changed.

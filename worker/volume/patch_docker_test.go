@@ -13,9 +13,9 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
-	"shoal/internal/tiertest"
+	"shoal/core/volumerpc"
+	"shoal/internal/test/tiertest"
 )
 
 func (n *node) snapshot(from, to volumespec.Location) {

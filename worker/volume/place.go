@@ -14,7 +14,7 @@ import (
 
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 )
 
 // The entries of a location's directory.

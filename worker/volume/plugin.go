@@ -3,8 +3,8 @@ package volume
 import (
 	"context"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 )
 

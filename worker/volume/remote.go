@@ -17,10 +17,11 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/volumerpc"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
-	"shoal/internal/wire"
+	"shoal/internal/net/httperr"
+	"shoal/internal/net/httpflush"
+	"shoal/internal/net/wire"
 )
 
 // DataPath is the route on which a node reads a location of another node.
@@ -146,7 +147,7 @@ func (a *Agent) serveData(w http.ResponseWriter, r *http.Request, nodeID string)
 	})
 	var sender sync.WaitGroup
 	sender.Go(func() { err = a.send(ctx, s.data, requests.r, data.w) })
-	_ = pump(flushing{w, control}, data.r) // after a failure, the trailer is not sent either
+	_ = pump(httpflush.Writer{Response: w}, data.r) // after a failure, the trailer is not sent either
 	data.r.Close()
 	sender.Wait()
 	close(sent)
@@ -176,19 +177,6 @@ func checkpointOf(r *http.Request) *checkpoint {
 		return nil
 	}
 	return c
-}
-
-type flushing struct {
-	w       io.Writer
-	control *http.ResponseController
-}
-
-func (f flushing) Write(p []byte) (int, error) {
-	n, err := f.w.Write(p)
-	if err != nil {
-		return n, err
-	}
-	return n, f.control.Flush()
 }
 
 // transport has its own connection, so that a transfer delays no other call.

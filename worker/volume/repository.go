@@ -14,11 +14,11 @@ import (
 	"github.com/containerd/errdefs"
 	"golang.org/x/sys/unix"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 )
 
 // initLockFile is locked in the directory of a repository while it is initialized.

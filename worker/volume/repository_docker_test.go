@@ -14,9 +14,9 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
-	"shoal/internal/tiertest"
+	"shoal/core/volumerpc"
+	"shoal/internal/test/tiertest"
 )
 
 // bucket is an S3 server that counts its requests.

@@ -18,10 +18,10 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
-	"shoal/internal/redact"
+	"shoal/internal/text/redact"
 )
 
 const (

@@ -13,10 +13,10 @@ import (
 
 	"github.com/docker/docker/api/types/versions"
 
-	"shoal/api/volumerpc"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 )
 
 // RestoreBackup implements volumerpc.Agent. The target changes only if it succeeds.

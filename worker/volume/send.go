@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 )
 
 // senderConfig takes the path from the environment, so that no path can add a setting.

@@ -16,10 +16,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/api/stackspec"
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
-	"shoal/internal/durable"
+	"shoal/internal/host/durable"
 	"shoal/worker/engine"
 )
 
@@ -69,7 +69,7 @@ var errNotCloned = errors.New("clone the files")
 
 func (a *Agent) capture(ctx context.Context, r volumerpc.SnapshotRequest, mayClone bool, report volumerpc.Report) (result volumerpc.Result, err error) {
 	err = a.openPairs(ctx, r.Pairs, nil, func(ctx context.Context, captures []capture) error {
-		if err := a.precopy(ctx, captures, a.newHeadroom(&r.Headroom), report); err != nil {
+		if err := a.precopy(ctx, captures, a.newHeadroom(&r.Headroom), report); err != nil || r.Precopy {
 			return err
 		}
 		var clones []*cloneSet

@@ -7,7 +7,7 @@ import (
 	"os"
 	"syscall"
 
-	"shoal/api/volumerpc"
+	"shoal/core/volumerpc"
 )
 
 var _ volumerpc.PathChecker = (*Agent)(nil)

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/api/volumerpc"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
 )

@@ -8,19 +8,17 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/api/assignment"
-	"shoal/api/runspec"
+	"shoal/api/volumespec"
+	"shoal/core/assignment"
 	"shoal/internal/apierr"
-	"shoal/internal/durable"
-	"shoal/internal/shellword"
-	"shoal/worker/engine"
+	"shoal/internal/host/durable"
+	"shoal/internal/text/shellword"
 )
 
 // Prepare implements executor.Volumes.
@@ -31,22 +29,18 @@ func (a *Agent) Prepare(ctx context.Context, v assignment.Volume, m mount.Mount)
 	if err := a.awaitDisk(ctx, v); err != nil {
 		return m, rejection(v, err)
 	}
+	a.protectForTask(ctx, v.Location)
 	err := a.change(ctx, v.Location, using, func(p place) error {
-		if err := a.checkMounted(ctx, p, v, m); err != nil {
-			return err
-		}
-		if v.Create {
-			if err := a.provision(ctx, p); err != nil {
-				return err
-			}
-		}
-		data, err := a.driver(p).verify(ctx, p, v.Create)
-		if err != nil {
+		data, err := a.provide(ctx, p, v, m)
+		if err != nil || p.Driver == volumespec.Host {
 			return err
 		}
 		m.Source = p.EngineName
 		if !p.Traits().Plain {
 			m.VolumeOptions = managedOptions(p, m.VolumeOptions)
+		}
+		if err := a.createProtected(ctx, v, m); err != nil {
+			return err
 		}
 		if err := noteOwner(p, v, data); err != nil || data == "" || !v.Create || p.External {
 			return err
@@ -54,6 +48,22 @@ func (a *Agent) Prepare(ctx context.Context, v assignment.Volume, m mount.Mount)
 		return makeSubpath(data, m.VolumeOptions, v.Owner)
 	})
 	return m, rejection(v, err)
+}
+
+// provide creates or checks the data of a locked location, and returns its directory as verify does.
+func (a *Agent) provide(ctx context.Context, p place, v assignment.Volume, m mount.Mount) (data string, _ error) {
+	if err := a.checkMounted(ctx, p, v, m); err != nil {
+		return "", err
+	}
+	if v.Create {
+		if err := a.provision(ctx, p); err != nil {
+			return "", err
+		}
+	}
+	if err := a.claimAnonymous(ctx, p, v); err != nil {
+		return "", err
+	}
+	return a.driver(p).verify(ctx, p, v.Create)
 }
 
 // checkMounted has the checks for a missing disk that depend on the task.
@@ -76,7 +86,7 @@ func (a *Agent) provision(ctx context.Context, p place) error {
 			return err
 		}
 	} else if !p.present() {
-		return nil // the engine creates it with the container
+		return nil // it is created as its mount describes it
 	}
 	_, err := a.activate(ctx, p)
 	return err
@@ -168,15 +178,20 @@ func parseOwner(owner string) (uid, gid int, err error) {
 }
 
 // Admit implements executor.Volumes. containerName is SERVICE.SLOT.TASK.
+// A volume without a location is a host directory that is not tracked.
 func (a *Agent) Admit(ctx context.Context, volumes []assignment.Volume, containerName string) (func(), error) {
 	var keys []string
 	for _, v := range volumes {
 		if err := a.awaitDisk(ctx, v); err != nil {
 			return nil, rejection(v, err)
 		}
-		if v.Sole {
+		switch {
+		case v.HostPath != "":
+			keys = append(keys, "writer/"+v.HostPath)
+		case v.Sole, v.ChecksReplicas:
 			keys = append(keys, "writer/"+v.Location.ID)
-		} else if v.Exclusive {
+		}
+		if v.Exclusive && !v.Sole {
 			keys = append(keys, "writer/"+slotOf(containerName))
 		}
 	}
@@ -185,18 +200,7 @@ func (a *Agent) Admit(ctx context.Context, volumes []assignment.Volume, containe
 		return nil, err
 	}
 	for _, v := range volumes {
-		err := a.change(ctx, v.Location, using, func(p place) error {
-			data, err := a.driver(p).verify(ctx, p, v.Create)
-			if err != nil {
-				return err
-			}
-			if err := a.checkWriters(ctx, p, v, containerName); err != nil {
-				return err
-			}
-			a.addFirstLabel(ctx, p, v.Label)
-			return a.applyOwner(ctx, p, data)
-		})
-		if err != nil {
+		if err := a.admitTo(ctx, v, containerName); err != nil {
 			release()
 			return nil, rejection(v, err)
 		}
@@ -204,34 +208,28 @@ func (a *Agent) Admit(ctx context.Context, volumes []assignment.Volume, containe
 	return release, nil
 }
 
+func (a *Agent) admitTo(ctx context.Context, v assignment.Volume, containerName string) error {
+	if isUntracked := v.Location.ID == ""; isUntracked {
+		return a.checkReplicas(ctx, v, v.HostPath, containerName)
+	}
+	return a.change(ctx, v.Location, using, func(p place) error {
+		data, err := a.driver(p).verify(ctx, p, v.Create)
+		if err != nil {
+			return err
+		}
+		if err := a.checkWriters(ctx, v, p.mountSource(), containerName); err != nil {
+			return err
+		}
+		if err := a.checkReplicas(ctx, v, p.mountSource(), containerName); err != nil {
+			return err
+		}
+		a.addFirstLabel(ctx, p, v.Label)
+		return a.applyOwner(ctx, p, data)
+	})
+}
+
 func slotOf(containerName string) string {
 	return containerName[:strings.LastIndexByte(containerName, '.')+1]
-}
-
-func (a *Agent) checkWriters(ctx context.Context, p place, v assignment.Volume, containerName string) error {
-	if !v.Exclusive && !v.Sole {
-		return nil
-	}
-	users, err := a.running(ctx, p.EngineName)
-	for _, u := range users {
-		if u.Name == containerName || a.isSidecarOf(u, containerName) {
-			continue
-		}
-		taskID := u.Labels[a.cfg.TaskLabel]
-		sameSlot := taskID != "" && slotOf(u.Name) == slotOf(containerName)
-		stopping := taskID != "" && a.cfg.Wanted != nil && !a.cfg.Wanted(taskID)
-		mayReplace := stopping && !slices.Contains(v.SharedWith, u.Labels[serviceNameLabel])
-		if sameSlot || u.Writable[p.EngineName] && (v.Sole || mayReplace) {
-			return apierr.Unavailable("waiting for container %s to stop", u.Name)
-		}
-	}
-	return err
-}
-
-// isSidecarOf reports whether u is a sidecar or an init container of the task with that main container.
-func (a *Agent) isSidecarOf(u engine.VolumeUser, main string) bool {
-	name := u.Labels[runspec.ContainerLabel]
-	return name != "" && u.Labels[a.cfg.TaskLabel] != "" && u.Name == runspec.ContainerName(main, name)
 }
 
 // rejection words an error for the status of a task. It is never ErrNotFound, which the

@@ -10,8 +10,8 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 
-	"shoal/api/assignment"
-	"shoal/internal/tiertest"
+	"shoal/core/assignment"
+	"shoal/internal/test/tiertest"
 	"shoal/worker/engine/enginetest"
 )
 

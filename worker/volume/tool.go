@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/versions"
 
 	"shoal/api"
-	"shoal/api/volumerpc"
+	"shoal/core/volumerpc"
 )
 
 // minimumVersion returns the oldest supported version of a package, or "", and the argument

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/api/volumerpc"
+	"shoal/core/volumerpc"
 )
 
 func TestErrorNamesAProgramThatIsMissingOrTooOld(t *testing.T) {

@@ -1,14 +1,15 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"slices"
 
-	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
 )
 
 // addUnrecorded searches the request's storage for locations that it does not name.
@@ -33,12 +34,7 @@ func (s *survey) addUnrecorded(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.result.Partial, s.result.Copies = s.result.Partial || all.Partial, all.Copies
-	for _, f := range all.Found[:min(len(all.Found), maxEngineVolumes)] {
-		s.result.Found = append(s.result.Found, f)
-		if l := f.Location; f.Active && l.Driver.Local() && !l.Traits().Plain {
-			s.result.Unrecorded = append(s.result.Unrecorded, l)
-		}
-	}
+	s.result.Found = append(s.result.Found, all.Found[:min(len(all.Found), maxEngineVolumes)]...)
 }
 
 // scan returns the unknown locations of a storage as Found and Copies.
@@ -61,6 +57,9 @@ func (s *survey) scan(ctx context.Context, storage volumespec.Storage, known map
 		}
 		label := p.label()
 		p = p.identify(label)
+		if p.Driver == volumespec.Host {
+			p = p.under(s.agent.hostPath(p.Path))
+		}
 		switch l, active, err := s.agent.driver(p).activeAs(ctx, p, s.lookUp); {
 		case err != nil:
 			got.Partial = true // it may be the newest copy of a volume
@@ -83,8 +82,12 @@ func (p place) identify(label *storedLabel) place {
 	switch {
 	case err == nil:
 		p.Driver, p.Size = volumespec.XFS, image.Size()
+	case label != nil && label.InPlace:
+		p.Storage = volumespec.Storage{Driver: volumespec.Host, Path: label.HostPath}
+		p.External = true
+		p.EngineName = label.Name
 	case label != nil && label.Identity != "" && p.EngineName == "":
-		p.Driver, p.EngineName, p.Identity = volumespec.Docker, label.Name, label.Identity
+		p.Driver, p.EngineName, p.Identity = volumespec.Docker, cmp.Or(label.EngineName, label.Name), label.Identity
 	case exists(p.file(recordFile)):
 		p.Driver = volumespec.Docker
 	}

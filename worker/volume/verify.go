@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/api/volumerpc"
+	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 )
 
@@ -42,7 +42,7 @@ func (a *Agent) CheckData(ctx context.Context, r volumerpc.CheckRequest) error {
 		code, err := a.cfg.Engine.RunOnce(ctx, "shoal-verify-"+p.ID, &container.Config{
 			Image: image.ID, Entrypoint: r.Command, User: r.User, Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
 		}, &container.HostConfig{
-			NetworkMode: "none", Resources: container.Resources{Memory: r.Memory, NanoCPUs: r.NanoCPUs},
+			NetworkMode: "none", Memory: r.Memory, NanoCPUs: r.NanoCPUs,
 			Mounts: append(mounts, mount.Mount{Type: mount.TypeBind, Source: p.data, Target: r.Target}),
 		}, &output)
 		switch {

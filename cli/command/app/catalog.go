@@ -7,14 +7,14 @@ import (
 	"sync"
 
 	"shoal/api/appspec"
-	"shoal/api/specdiff"
-	"shoal/cli/chart"
-	"shoal/cli/chart/source"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/load/chart"
+	"shoal/cli/load/chart/source"
+	"shoal/core/specdiff"
+	"shoal/dashboard/catalog"
+	"shoal/dashboard/pages"
 	"shoal/internal/apierr"
-	"shoal/internal/catalog"
-	"shoal/node/dashboard/pages"
 )
 
 // chartCatalog deploys for the dashboard as the install and upgrade commands do.

@@ -7,8 +7,8 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"shoal/cli/chart"
 	"shoal/cli/command"
+	"shoal/cli/load/chart"
 )
 
 // defaultRelease is the release name of commands that install nothing.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"strings"
 
-	"shoal/cli/chart"
 	"shoal/cli/command"
+	"shoal/cli/load/chart"
 )
 
 // addValueFlags adds Helm's flags that set values.

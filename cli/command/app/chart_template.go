@@ -6,10 +6,10 @@ import (
 	"io"
 	"strings"
 
-	"shoal/cli/chart"
-	"shoal/cli/chart/source"
 	"shoal/cli/command"
 	"shoal/cli/command/stack"
+	"shoal/cli/load/chart"
+	"shoal/cli/load/chart/source"
 )
 
 type templateFlags struct {

@@ -3,7 +3,6 @@ package app
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,8 +12,8 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/api/client"
-	"shoal/api/specdiff"
 	"shoal/cli/command"
+	"shoal/core/specdiff"
 )
 
 func releaseCommands(s *command.Shell) []*command.Command {
@@ -34,15 +33,6 @@ type release struct {
 	rendered *appspec.Lookup
 }
 
-// listReleases explains the missing route of an older manager.
-func listReleases(ctx context.Context, api *client.Client) ([]appspec.Release, error) {
-	releases, err := api.ListReleases(ctx)
-	if errdefs.IsNotFound(err) {
-		return nil, errors.New("the cluster does not support application releases yet: upgrade all managers and run 'shoal cluster finalize'")
-	}
-	return releases, err
-}
-
 // findRelease returns a release, which has no history if it does not exist.
 func findRelease(ctx context.Context, s *command.Shell, name string) (*release, error) {
 	api, err := s.Connect()
@@ -52,7 +42,7 @@ func findRelease(ctx context.Context, s *command.Shell, name string) (*release, 
 	r := &release{shell: s, api: api, contents: map[uint64]appspec.Content{}}
 	if r.Release, err = api.InspectRelease(ctx, name); errdefs.IsNotFound(err) {
 		r.Release = appspec.Release{Name: name, NextRevision: 1}
-		_, err = listReleases(ctx, api)
+		err = nil
 	}
 	return r, err
 }

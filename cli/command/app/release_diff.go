@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"shoal/api/appspec"
-	"shoal/api/specdiff"
 	"shoal/cli/command"
 	"shoal/cli/command/stack"
 	"shoal/cli/format"
+	"shoal/core/specdiff"
 )
 
 // releaseDiff is what diff prints.
@@ -137,7 +137,7 @@ func (r *release) diffUpgrade(ctx context.Context, ref string, flags *revisionFl
 	next.request.Plan = true
 	o := &operation{release: r, flags: &operationFlags{options: next.request.Options}, mask: next.mask}
 	if err := o.start(ctx, func(ctx context.Context) (appspec.Result, error) {
-		return r.sendDeploy(ctx, next.request)
+		return r.api.DeployRelease(ctx, r.Name, next.request)
 	}); err != nil {
 		return diff, err
 	}

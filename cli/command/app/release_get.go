@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"shoal/api/appspec"
-	"shoal/api/specdiff"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/cli/kube"
+	"shoal/cli/load/kube"
+	"shoal/core/specdiff"
 )
 
 func getCommand(s *command.Shell) *command.Command {

@@ -8,13 +8,13 @@ import (
 	"slices"
 
 	"shoal/api/appspec"
-	"shoal/api/specdiff"
-	"shoal/cli/chart"
-	"shoal/cli/chart/source"
 	"shoal/cli/command"
 	"shoal/cli/command/stack"
-	"shoal/cli/internal/gitsync/checkout"
-	"shoal/cli/kube"
+	"shoal/cli/load/chart"
+	"shoal/cli/load/chart/source"
+	"shoal/cli/load/checkout"
+	"shoal/cli/load/kube"
+	"shoal/core/specdiff"
 	"shoal/internal/apierr"
 )
 
@@ -67,8 +67,8 @@ type deployFlags struct {
 	revision revisionFlags
 	flags    *command.Flags
 
-	install, upgrade                           bool // what the command may do
-	atomic, snapshot, takeOwnership, hideNotes bool
+	install, upgrade                 bool // what the command may do
+	atomic, takeOwnership, hideNotes bool
 }
 
 func (d *deployFlags) add(f *command.Flags) {
@@ -105,11 +105,10 @@ func upgradeCommand(s *command.Shell) *command.Command {
 	d.revision.addReuse(f)
 	addHelmFlag(f, "cleanup-on-fail", "the rollback of a failed upgrade removes what it added")
 	f.Toggle(&d.install, "install,i", "Install the release if it does not exist")
-	f.Toggle(&d.snapshot, "snapshot", "Take snapshots of the release's volumes first, for 'shoal app rollback --with-data'")
 	return &command.Command{
 		Name: "upgrade", Operands: "[OPTIONS] NAME CHART", Short: "Upgrade a release to a new chart or new values",
-		Long: "Keeps the release's values unless values are given; see --reuse-values. Changes made by hand are overwritten.\n" +
-			"A failed upgrade is rolled back. The data in volumes is restored only by 'shoal app rollback --with-data'." + operationExitCodes,
+		Long: "Keeps the release's values that are not given again; see --reset-values. Changes made by hand are overwritten.\n" +
+			"A failed upgrade is rolled back. To return to the data from before it too, use 'shoal app rollback --with-data'." + operationExitCodes,
 		Flags: f, Min: 2, Max: 2, Completes: "release",
 		Run: func(ctx context.Context, args []string) error { return d.run(ctx, s, args[0], args[1]) },
 	}
@@ -142,11 +141,11 @@ func (d *deployFlags) start(ctx context.Context, r *release, ref string) (*opera
 	}
 	request := next.request
 	request.Options, request.Atomic, request.TakeOwnership = d.request(), d.atomic, d.takeOwnership
-	request.Snapshot, request.Wait = d.snapshot && !request.Install, d.waitFor(&request)
+	request.Wait = d.waitFor(&request)
 	r.warnOfDrift(ctx, next.mask)
 	o := &operation{release: r, flags: &d.operationFlags, mask: next.mask}
 	if err := o.start(ctx, func(ctx context.Context) (appspec.Result, error) {
-		result, err := r.sendDeploy(ctx, request)
+		result, err := r.api.DeployRelease(ctx, r.Name, request)
 		return result, next.locate(err)
 	}); err != nil {
 		return nil, nil, err

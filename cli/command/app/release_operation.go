@@ -14,13 +14,11 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/api/client"
-	"shoal/api/specdiff"
 	"shoal/cli/command"
 	"shoal/cli/command/stack"
 	"shoal/cli/format"
-	"shoal/cli/internal/resize"
-	"shoal/cli/internal/served"
 	"shoal/cli/progress"
+	"shoal/core/specdiff"
 )
 
 // outagePatience is how long a command waits for a daemon that restarts or has no leader.
@@ -176,7 +174,7 @@ func (o *operation) failure() error {
 	for _, hook := range failedHooks(op) {
 		format.WriteHookLogs(o.release.shell.Err, hook)
 	}
-	lines := []string{fmt.Sprintf("%s of release %s failed: %s", op.Type, name, o.mask.Text(op.Error)), recoveryHint(o.release.Release), restoreHint(o.release.Release)}
+	lines := []string{fmt.Sprintf("%s of release %s failed: %s", op.Type, name, o.mask.Text(op.Error)), recoveryHint(o.release.Release)}
 	code := 1
 	if op.TimedOut {
 		code = command.CodeTimeout
@@ -207,7 +205,7 @@ func recoveryHint(r appspec.Release) string {
 		return "The install was undone; volumes are kept. --atomic=false keeps the services for debugging."
 	case last.Event == appspec.PreRollback || last.Event == appspec.PostRollback:
 		return fmt.Sprintf("A rollback hook failed. Run 'shoal app rollback %s %d --no-hooks' to roll back without the hooks.", r.Name, r.Latest().RollbackTo)
-	case op.Type == appspec.OpRollback:
+	case op.Type == appspec.OpRollback, r.Latest().RollbackTo != 0:
 		return fmt.Sprintf("See 'shoal app status %s' and 'shoal app history %[1]s'.", r.Name)
 	case isDeployed:
 		return fmt.Sprintf("The release was not rolled back. Run 'shoal app rollback %s %d' to return to the last deployed revision.", r.Name, deployed.Number)
@@ -223,20 +221,6 @@ func failedHooks(op appspec.Operation) []appspec.Step {
 	})
 }
 
-// restoreHint returns how to restore the snapshot that a failed upgrade took, if it took one.
-func restoreHint(r appspec.Release) string {
-	for _, step := range r.Operation.Steps {
-		if step.Type != appspec.StepSnapshot || step.State != appspec.StepSucceeded {
-			continue
-		}
-		if slices.ContainsFunc(r.History, func(rev appspec.Revision) bool { return rev.Number == step.Revision && rev.Snapshot != nil }) {
-			return fmt.Sprintf("The data in the volumes was not restored. To restore the snapshot from before the upgrade and discard later writes, run:\n"+
-				"  shoal app rollback %s %d --with-data", r.Name, step.Revision)
-		}
-	}
-	return ""
-}
-
 // finish waits for an operation that deploys a revision, and prints the status.
 func (o *operation) finish(ctx context.Context, hideNotes bool) error {
 	s := o.release.shell
@@ -246,13 +230,13 @@ func (o *operation) finish(ctx context.Context, hideNotes bool) error {
 	failure := o.wait(ctx)
 	awaitsClaims := o.Plan != nil && o.flags.request().Wait != appspec.WaitNever
 	if failure == nil && awaitsClaims {
-		failure = resize.AwaitPlan(ctx, s, o.release.api, *o.Plan, o.flags.options.Timeout)
+		failure = progress.AwaitResizes(ctx, s, o.release.api, *o.Plan, o.flags.options.Timeout)
 	}
 	if failure != nil && (!o.flags.output.structured() || !o.Operation.Done()) {
 		return failure
 	}
 	if failure == nil {
-		_, warnings := served.Check(ctx, o.release.api, o.release.Name)
+		_, warnings := progress.CheckServed(ctx, o.release.api, o.release.Name)
 		s.Warn(warnings)
 	}
 	status, err := o.release.status(ctx, o.Operation.Revision)
@@ -305,7 +289,7 @@ func (o *operation) printDryRun(from, to appspec.Content) error {
 		}
 		fmt.Fprintf(w, "Steps:\n  %s\n", strings.Join(report.Steps, "\n  "))
 		if len(report.Volumes) > 0 {
-			verb := map[appspec.OperationType]string{appspec.OpUpgrade: "snapshot", appspec.OpRollback: "restore", appspec.OpUninstall: "keep"}[report.Operation]
+			verb := map[appspec.OperationType]string{appspec.OpRollback: "restore", appspec.OpUninstall: "keep"}[report.Operation]
 			fmt.Fprintf(w, "Volumes to %s: %s\n", verb, strings.Join(report.Volumes, ", "))
 		}
 		return nil

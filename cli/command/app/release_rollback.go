@@ -53,10 +53,14 @@ func (r *release) rollback(ctx context.Context, flags *operationFlags, request a
 		return err
 	}
 	r.warnOfDrift(ctx, o.mask)
-	if err := o.start(ctx, func(ctx context.Context) (appspec.Result, error) { return r.sendRollback(ctx, request) }); err != nil {
+	send := func(ctx context.Context) (appspec.Result, error) { return r.api.RollbackRelease(ctx, r.Name, request) }
+	if err := o.start(ctx, send); err != nil {
 		return err
 	}
 	if !request.Plan {
+		if len(o.Volumes) > 0 {
+			fmt.Fprintf(r.shell.Err, "Restoring the data of revision %d in %s; what it replaces goes to the trash\n", o.RollbackTo, strings.Join(o.Volumes, ", "))
+		}
 		return o.finish(ctx, true)
 	}
 	from, err := r.content(ctx, r.current().Number)

@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"math"
 	"time"
@@ -27,7 +26,7 @@ func listReleasesCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List releases", Flags: f,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
-			releases, err := listReleases(ctx, api)
+			releases, err := api.ListReleases(ctx)
 			if err != nil {
 				return err
 			}
@@ -105,13 +104,7 @@ func statusCommand(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			if err := printStatus(s, output, status); err != nil {
-				return err
-			}
-			if hint := restoreHint(r.Release); hint != "" && r.Operation.Done() && r.Operation.Error != "" {
-				fmt.Fprintf(s.Err, "\n%s\n", hint)
-			}
-			return nil
+			return printStatus(s, output, status)
 		}),
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/cli/chart/source"
 	"shoal/cli/command"
+	"shoal/cli/load/chart/source"
 )
 
 func repositoryCommands(s *command.Shell) []*command.Command {

@@ -10,18 +10,18 @@ import (
 	"strings"
 
 	"github.com/containerd/errdefs"
-	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/appspec"
 	"shoal/api/client"
 	"shoal/api/stackspec"
-	"shoal/cli/build"
-	"shoal/cli/chart"
-	"shoal/cli/chart/source"
 	"shoal/cli/command"
 	"shoal/cli/command/stack"
+	"shoal/cli/load/build"
+	"shoal/cli/load/chart"
+	"shoal/cli/load/chart/source"
+	"shoal/internal/docker/pin"
 )
 
 // bundleRepository names loaded images, so that "docker image prune" keeps those of hooks.
@@ -98,10 +98,7 @@ func servicesAndHooks(c *appspec.Content) (services []*stackspec.Service) {
 }
 
 func imageOf(s *stackspec.Service) source.Image {
-	image := source.Image{Name: s.TaskTemplate.ContainerSpec.Image}
-	if named, err := reference.ParseNormalizedNamed(image.Name); err == nil {
-		image.Name = reference.FamiliarString(reference.TagNameOnly(named))
-	}
+	image := source.Image{Name: pin.WithTag(s.TaskTemplate.ContainerSpec.Image)}
 	if s.Run != nil {
 		image.Platform = s.Run.Platform
 	}

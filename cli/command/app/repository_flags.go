@@ -1,8 +1,8 @@
 package app
 
 import (
-	"shoal/cli/chart/source"
 	"shoal/cli/command"
+	"shoal/cli/load/chart/source"
 )
 
 // addSourceFlags adds the flags of a command that takes a chart reference.

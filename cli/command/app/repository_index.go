@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"shoal/cli/chart/source"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/load/chart/source"
 )
 
 func repoCommand(s *command.Shell) *command.Command {

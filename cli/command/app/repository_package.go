@@ -8,9 +8,9 @@ import (
 	"os"
 	"strings"
 
-	"shoal/cli/chart/source"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/load/chart/source"
 )
 
 type packageFlags struct {

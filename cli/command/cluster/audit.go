@@ -1,16 +1,14 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"text/tabwriter"
 	"time"
 
 	"shoal/api/client"
 	"shoal/cli/command"
-	"shoal/internal/plain"
+	"shoal/internal/text/plain"
 )
 
 // AuditCommand returns `shoal audit`.
@@ -39,8 +37,7 @@ func AuditCommand(s *command.Shell) *command.Command {
 			w := tabwriter.NewWriter(s.Out, 0, 0, 3, ' ', 0)
 			fmt.Fprintln(w, "TIME\tWHO\tWHAT")
 			for _, a := range found {
-				action := cmp.Or(a.Action, strings.Join(a.What, ", ")) // older managers have no sentence
-				fmt.Fprintf(w, "%s\t%s\t%s\n", a.At.Local().Format(time.DateTime), plain.Line(a.Who, 0), plain.Line(action, 0))
+				fmt.Fprintf(w, "%s\t%s\t%s\n", a.At.Local().Format(time.DateTime), plain.Line(a.Who, 0), plain.Line(a.Action, 0))
 			}
 			return w.Flush()
 		}),

@@ -15,8 +15,9 @@ import (
 	"shoal/api/client"
 	"shoal/api/volumespec"
 	"shoal/cli/command"
-	"shoal/cli/internal/localfile"
-	"shoal/internal/nodeport"
+	"shoal/cli/localfile"
+	"shoal/internal/net/nodeaddr"
+	"shoal/internal/text/textfile"
 )
 
 const backupCommands = `To schedule backups, store a repository. It gets the cluster state every hour, and each volume that names it in the compose file:
@@ -173,7 +174,7 @@ func RestoreCommand(s *command.Shell) *command.Command {
 		f       = &command.Flags{}
 	)
 	f.Text(&keyFile, "key-file", "File containing the backup key from 'shoal backup --show-key'")
-	f.Add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Listen address (format: IP[:PORT])").Def("the daemon's setting, " + nodeport.DefaultListenAddr)
+	f.Add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Listen address (format: IP[:PORT])").Def("the daemon's setting, " + nodeaddr.DefaultListenAddr)
 	f.Add(&address{p: &d.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Address advertised to other nodes (format: IP|INTERFACE[:PORT])")
 	d.local(f)
 	source.add(f)
@@ -214,7 +215,7 @@ func runRestore(ctx context.Context, s *command.Shell, path, keyFile string, d d
 	if err != nil {
 		return err
 	}
-	key = localfile.ToUTF8(key)
+	key = textfile.ToUTF8(key)
 	in := s.In
 	if path != "-" {
 		file, err := os.Open(path)
@@ -228,7 +229,7 @@ func runRestore(ctx context.Context, s *command.Shell, path, keyFile string, d d
 	if err != nil {
 		return err
 	}
-	o := client.RestoreOptions{Key: strings.TrimSpace(string(key)), ListenAddr: nodeport.ExplicitListenAddr(d.listen), AdvertiseAddr: d.advertise}
+	o := client.RestoreOptions{Key: strings.TrimSpace(string(key)), ListenAddr: nodeaddr.ExplicitListenAddr(d.listen), AdvertiseAddr: d.advertise}
 	if _, err := api.Restore(ctx, in, o); err != nil {
 		return err
 	}

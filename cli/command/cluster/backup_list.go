@@ -16,7 +16,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/internal/natural"
+	"shoal/internal/text/natural"
 )
 
 // backupStatus is an entry of `shoal backup ls --output`.
@@ -84,12 +84,12 @@ func readBackupFacts(ctx context.Context, c *client.Client) (f backupFacts, err 
 		return f, err
 	}
 	f.problems, err = c.Problems(ctx)
-	if err != nil && !errdefs.IsNotFound(err) { // an older cluster lists none
+	if err != nil {
 		return f, err
 	}
 	f.repositories, err = c.ListRepositories(ctx)
 	f.isAdmin = !errdefs.IsPermissionDenied(err)
-	if !f.isAdmin || errdefs.IsNotFound(err) { // an older cluster stores none
+	if !f.isAdmin {
 		return f, nil
 	}
 	return f, err

@@ -13,9 +13,9 @@ import (
 	"shoal/api/access"
 	"shoal/api/client"
 	"shoal/cli/command"
-	"shoal/cli/command/token"
-	"shoal/cli/internal/localfile"
-	"shoal/internal/pki"
+	"shoal/cli/command/auth"
+	"shoal/cli/localfile"
+	"shoal/internal/net/pki"
 )
 
 const certificateUsage = `Written to %[1]s. Use it with:
@@ -39,7 +39,7 @@ const certificateVerb = `'shoal certificate' has no subcommand %[1]q, and issued
 // CertificateCommand returns `shoal certificate`.
 func CertificateCommand(s *command.Shell) *command.Command {
 	f := &command.Flags{}
-	rights := token.AddRightsFlags(f)
+	rights := auth.AddRightsFlags(f)
 	var isIrrevocable bool
 	f.Toggle(&isIrrevocable, "irrevocable", "Issue an unlisted certificate that also works on workers and without a leader, until it expires or the CA is rotated")
 	return &command.Command{
@@ -72,14 +72,16 @@ func CertificateCommand(s *command.Shell) *command.Command {
 	}
 }
 
-// signCertificate uses the route of version 0.1.0 unless the request has a role.
+// signCertificate issues a certificate with full control unless the request has a role.
 func signCertificate(ctx context.Context, c *client.Client, request access.CreateRequest, isIrrevocable bool) (access.CreateResponse, error) {
 	if request.Role != "" {
-		return token.Create(ctx, c, request)
+		return c.CreateToken(ctx, request)
 	}
 	signed, err := c.SignCertificate(ctx, api.ClientRequest{Name: request.Name, CSR: request.CSR, Revocable: !isIrrevocable})
-	response := access.CreateResponse{Certificate: signed.Certificate, RootCert: signed.RootCert}
-	response.Name = signed.Credential
+	response := access.CreateResponse{
+		Certificate: signed.Certificate, RootCert: signed.RootCert,
+		Name: signed.Credential,
+	}
 	return response, err
 }
 
@@ -125,7 +127,7 @@ func runCertificate(ctx context.Context, s *command.Shell, request access.Create
 			return err
 		}
 	}
-	addr, err := token.ManagerAddress(ctx, apiClient)
+	addr, err := auth.ManagerAddress(ctx, apiClient)
 	if err != nil {
 		return err
 	}

@@ -1,5 +1,5 @@
 // Package cluster implements the commands that create, join, configure, secure,
-// back up and restore a cluster, and those that start the local daemon.
+// back up and restore a cluster, migrate from Swarm, and those that start the local daemon.
 package cluster
 
 import (

@@ -10,8 +10,7 @@ import (
 	"shoal/api"
 	"shoal/api/client"
 	"shoal/cli/command"
-	"shoal/cli/internal/provision"
-	"shoal/cli/internal/provision/pathprobe"
+	"shoal/cli/workflow/provision"
 )
 
 const createHelp = `Logs in with your ssh command, as root or with sudo. Checks all hosts and prints a plan. Then installs Docker, rsync,
@@ -78,6 +77,6 @@ func clusterUpgradeCommand(s *command.Shell) *command.Command {
 func pathAgentCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: provision.AgentCommand, Hidden: true, Short: "Test the cluster port for 'shoal cluster create'",
-		Run: func(ctx context.Context, _ []string) error { return pathprobe.Serve(ctx, s.In, s.Out) },
+		Run: func(ctx context.Context, _ []string) error { return provision.ServeProbes(ctx, s.In, s.Out) },
 	}
 }

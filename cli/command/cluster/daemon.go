@@ -13,15 +13,15 @@ import (
 	"github.com/docker/cli/opts"
 
 	"shoal/cli/command"
-	"shoal/internal/nodeport"
-	"shoal/internal/pki"
-	"shoal/internal/timeutil"
+	"shoal/internal/net/nodeaddr"
+	"shoal/internal/net/pki"
+	"shoal/internal/text/timeutil"
 )
 
 // Defaults of the daemon; the flags of init and join that start one share them.
 const (
 	defaultStateDir   = command.DefaultStateDir
-	defaultGossipPort = nodeport.Gossip
+	defaultGossipPort = nodeaddr.Gossip
 	defaultGroup      = "docker"
 	defaultConfigFile = "/etc/shoal/daemon.yaml"
 
@@ -54,7 +54,7 @@ type daemonFlags struct {
 // newDaemonFlags returns the daemon's default settings and the flags that change them.
 func newDaemonFlags() (*daemonFlags, *command.Flags) {
 	d := &daemonFlags{
-		stateDir: defaultStateDir, engine: command.DefaultEngine, listen: nodeport.DefaultListenAddr,
+		stateDir: defaultStateDir, engine: command.DefaultEngine, listen: nodeaddr.DefaultListenAddr,
 		gossipPort: defaultGossipPort, logFormat: "text", logLevel: "info", configFile: defaultConfigFile, group: defaultGroup,
 		imageGCFree: defaultImageGCFree, imageExpiry: defaultImageExpiry,
 	}
@@ -64,7 +64,7 @@ func newDaemonFlags() (*daemonFlags, *command.Flags) {
 	f.Text(&d.group, "group", `Group that may use the API socket, or "" for root only`).Def(defaultGroup)
 	f.Text(&d.configFile, "config-file", "YAML file whose keys are the names of these flags").Def(defaultConfigFile)
 	f.Add(&d.tlsNames, "list", "tls-san", "Extra DNS name or IP address in this manager's certificate, repeatable")
-	f.Add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Listen address (format: IP[:PORT])").Def(nodeport.DefaultListenAddr)
+	f.Add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Listen address (format: IP[:PORT])").Def(nodeaddr.DefaultListenAddr)
 	f.Add(&address{p: &d.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Address advertised to other nodes (format: IP|INTERFACE[:PORT])")
 	f.Choice(&d.logFormat, "log-format", "Log format", "text", "json").Def("text")
 	f.Choice(&d.logLevel, "log-level", "Minimum log level", "debug", "info", "warn", "error").Def("info")
@@ -83,7 +83,7 @@ func newDaemonFlags() (*daemonFlags, *command.Flags) {
 		retention, err := timeutil.ParseDuration(text)
 		d.logRetention = &retention
 		return err
-	}, "duration", "log-retention", "Keep the logs of removed tasks for this long, or 0 to delete them").Def("7d; 0 on a node upgraded from 1.1")
+	}, "duration", "log-retention", "Keep the logs of removed tasks for this long, or 0 to delete them").Def("7d")
 	f.Func(func(text string) error {
 		if err := d.logMaxSize.Set(text); err != nil || d.logMaxSize < 1<<20 {
 			return errors.New("must be a size of at least 1M, such as 500M; to keep no logs, set log-retention to 0")

@@ -13,8 +13,9 @@ import (
 	"time"
 
 	"shoal/cli/command"
-	"shoal/cli/compose"
-	"shoal/internal/hostinfo"
+	"shoal/cli/load/compose"
+	"shoal/cli/workflow/stackenv"
+	"shoal/internal/host/hostinfo"
 	"shoal/node"
 	"shoal/raftstore"
 )
@@ -92,7 +93,10 @@ func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d *daem
 		MetricsAddr: d.metrics, UnlockKeyFile: d.unlockKeyFile, Version: s.Version, Log: log,
 		ReservedMemory: d.reservedMemory.Value(), ImageGCFree: d.imageGCFree, ImageExpiry: d.imageExpiry,
 		LogRetention: d.logRetention, LogMaxBytes: d.logMaxSize.Value(),
-		Dashboard: node.DashboardConfig{Addr: d.uiAddr, CertFile: d.uiCert, KeyFile: d.uiKey, Hosts: d.uiHosts, Composer: compose.Describer{}},
+		Dashboard: node.DashboardConfig{
+			Addr: d.uiAddr, CertFile: d.uiCert, KeyFile: d.uiKey, Hosts: d.uiHosts,
+			Composer: compose.Describer{}, Variables: stackenv.Editor{Loader: stackenv.NewConfinedLoader()},
+		},
 		TuneStore: func(c *raftstore.Config) { // zero selects the default
 			c.Heartbeat, c.Election, c.Lease, c.MaxAppend = d.electionTimeout, d.electionTimeout, d.electionTimeout, d.diskTimeout
 		},

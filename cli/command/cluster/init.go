@@ -13,7 +13,7 @@ import (
 	"shoal/api"
 	"shoal/cli/command"
 	"shoal/internal/apierr"
-	"shoal/internal/nodeport"
+	"shoal/internal/net/nodeaddr"
 )
 
 // clusterFlags are what init can say about the cluster.
@@ -39,7 +39,7 @@ type memberFlags struct {
 func (m *memberFlags) add(f *command.Flags) {
 	m.stateDir, m.engine, m.gossipPort = defaultStateDir, command.DefaultEngine, defaultGossipPort
 	m.f = f
-	f.Add(&address{p: &m.listen, port: "2377"}, "address", "listen-addr", "Listen address (format: IP[:PORT])").Def("the daemon's setting, " + nodeport.DefaultListenAddr)
+	f.Add(&address{p: &m.listen, port: "2377"}, "address", "listen-addr", "Listen address (format: IP[:PORT])").Def("the daemon's setting, " + nodeaddr.DefaultListenAddr)
 	f.Add(&address{p: &m.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Address advertised to other nodes (format: IP|INTERFACE[:PORT])")
 	f.Choice(&m.availability, "availability", "Availability of the node", "active", "pause", "drain").Def("active")
 	f.Text(&m.dataAddr, "data-path-addr", "Address or interface for data path traffic (format: IP|INTERFACE)")
@@ -78,7 +78,7 @@ func InitCommand(s *command.Shell) *command.Command {
 func runInit(ctx context.Context, s *command.Shell, m *memberFlags, c *clusterFlags) error {
 	if c.force {
 		warnOfInitFlags(s, m.f)
-		return runRecover(ctx, s, swarm.InitRequest{ListenAddr: nodeport.ExplicitListenAddr(m.listen), AdvertiseAddr: m.advertise, DataPathAddr: m.dataAddr})
+		return runRecover(ctx, s, swarm.InitRequest{ListenAddr: nodeaddr.ExplicitListenAddr(m.listen), AdvertiseAddr: m.advertise, DataPathAddr: m.dataAddr})
 	}
 	if err := ensureDaemon(ctx, s, m.daemonFlags, m.f); err != nil {
 		return err
@@ -88,7 +88,7 @@ func runInit(ctx context.Context, s *command.Shell, m *memberFlags, c *clusterFl
 		return err
 	}
 	id, err := apiClient.InitSwarm(ctx, api.InitRequest{MeshPool: string(c.mesh), Transport: c.transport.settings(m.f), InitRequest: swarm.InitRequest{
-		ListenAddr: nodeport.ExplicitListenAddr(m.listen), AdvertiseAddr: m.advertise, DataPathAddr: m.dataAddr, DataPathPort: uint32(c.dataPort), //nolint:gosec // bounded by its flag
+		ListenAddr: nodeaddr.ExplicitListenAddr(m.listen), AdvertiseAddr: m.advertise, DataPathAddr: m.dataAddr, DataPathPort: uint32(c.dataPort), //nolint:gosec // bounded by its flag
 		Spec: c.spec(m.f), AutoLockManagers: c.autolock, Availability: swarm.NodeAvailability(m.availability),
 		DefaultAddrPool: c.pools, SubnetSize: uint32(c.poolSize), //nolint:gosec // bounded by its flag
 	}})
@@ -105,7 +105,7 @@ func runInit(ctx context.Context, s *command.Shell, m *memberFlags, c *clusterFl
 	}
 	reportPreflight(ctx, s, apiClient)
 	fmt.Fprintf(s.Out, "Swarm initialized: current node (%s) is now a manager.\n\n", id)
-	if err := reportEncryption(ctx, s, apiClient, c.transport.settings(m.f)); err != nil {
+	if err := reportEncryption(ctx, s, apiClient); err != nil {
 		return err
 	}
 	if err := printJoin(ctx, s, apiClient, id, "worker", ""); err != nil && !errors.Is(err, errNoManager) {

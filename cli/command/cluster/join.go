@@ -12,9 +12,9 @@ import (
 
 	"shoal/api/client"
 	"shoal/cli/command"
-	"shoal/cli/format"
-	"shoal/internal/lazyregexp"
-	"shoal/internal/nodeport"
+	"shoal/internal/net/nodeaddr"
+	"shoal/internal/text/lazyregexp"
+	"shoal/internal/text/plain"
 )
 
 // JoinCommand returns `shoal join`.
@@ -52,7 +52,7 @@ func runJoin(ctx context.Context, s *command.Shell, m *memberFlags, token, remot
 	// they expire in between; they are secrets, so most of
 	// a wrong one is not shown.
 	if !joinTokenPattern.MatchString(token) {
-		return command.BadFlag("token", format.Ellipsis(token, len("SHMTKN-1-")+1), `must look like "SHMTKN-1-<50 characters>-<25 characters>"; copy all of it`)
+		return command.BadFlag("token", plain.Cut(token, len("SHMTKN-1-")+1), `must look like "SHMTKN-1-<50 characters>-<25 characters>"; copy all of it`)
 	}
 	addr := remote
 	if err := (&address{p: &addr, port: "2377"}).Set(remote); err != nil {
@@ -66,7 +66,7 @@ func runJoin(ctx context.Context, s *command.Shell, m *memberFlags, token, remot
 		return err
 	}
 	warnings, err := api.Join(ctx, swarm.JoinRequest{
-		ListenAddr: nodeport.ExplicitListenAddr(m.listen), AdvertiseAddr: m.advertise, DataPathAddr: m.dataAddr,
+		ListenAddr: nodeaddr.ExplicitListenAddr(m.listen), AdvertiseAddr: m.advertise, DataPathAddr: m.dataAddr,
 		RemoteAddrs: []string{addr}, JoinToken: token, Availability: swarm.NodeAvailability(m.availability),
 	})
 	if err != nil {
@@ -101,10 +101,14 @@ func LeaveCommand(s *command.Shell) *command.Command {
 			if err := s.ConfirmNode("leave the cluster"); err != nil {
 				return err
 			}
-			if err := api.SwarmLeave(ctx, force); err != nil {
+			notes, err := api.Leave(ctx, force)
+			if err != nil {
 				return err
 			}
 			fmt.Fprintln(s.Out, "Node left the swarm.")
+			for _, note := range notes {
+				fmt.Fprintln(s.Out, note)
+			}
 			return nil
 		}),
 	}

@@ -14,7 +14,8 @@ import (
 func reportPreflight(ctx context.Context, s *command.Shell, apiClient *client.Client) {
 	found, err := apiClient.Preflight(ctx)
 	if err != nil {
-		return // an older daemon
+		fmt.Fprintf(s.Err, "WARNING: the host was not checked; run 'shoal preflight' on it: %v\n", err)
+		return
 	}
 	for _, f := range found {
 		if f.Check == "nat" {

@@ -10,7 +10,7 @@ import (
 
 	"shoal/cli/command"
 	"shoal/cli/command/system"
-	"shoal/internal/nodeport"
+	"shoal/internal/net/nodeaddr"
 	"shoal/node"
 	"shoal/overlay/check"
 )
@@ -21,7 +21,7 @@ func runPreflight(ctx context.Context, s *command.Shell, engine, advertise, form
 	}
 	o := check.Options{
 		Subnets: check.DefaultSubnets(), Pools: check.DefaultPools(), Engine: engineAt(engine),
-		Ports: check.Ports(nodeport.Cluster, nodeport.Gossip, nodeport.VXLAN, nodeport.Tunnel),
+		Ports: check.Ports(nodeaddr.Cluster, nodeaddr.Gossip, nodeaddr.VXLAN, nodeaddr.Tunnel),
 	}
 	var err error
 	if o.Advertise, err = advertised(advertise); err != nil {

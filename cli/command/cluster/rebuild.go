@@ -11,8 +11,8 @@ import (
 	"shoal/api/client"
 	"shoal/api/volumespec"
 	"shoal/cli/command"
-	"shoal/cli/internal/localfile"
 	"shoal/cli/progress"
+	"shoal/internal/text/textfile"
 )
 
 func backUpToRepository(ctx context.Context, s *command.Shell, api *client.Client, name string) error {
@@ -43,8 +43,8 @@ func (r *rebuildFlags) run(ctx context.Context, s *command.Shell, keyFile string
 	if err != nil {
 		return err
 	}
-	request.Key = string(localfile.ToUTF8([]byte(request.Key)))
-	request.Credentials = string(localfile.ToUTF8([]byte(request.Credentials)))
+	request.Key = string(textfile.ToUTF8([]byte(request.Key)))
+	request.Credentials = string(textfile.ToUTF8([]byte(request.Credentials)))
 	request.PasswordBase64 = base64.StdEncoding.EncodeToString([]byte(request.Password))
 	api, err := connectToRestore(ctx, s, d, f)
 	if err != nil {

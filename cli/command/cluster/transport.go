@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -41,23 +40,11 @@ func (t *transportFlags) settings(f *command.Flags) (sent api.Transport) {
 	return sent
 }
 
-// checkSupported fails if the managers have ignored a setting, as those of an earlier version do.
-func checkSupported(sent api.Transport, dataPathPort *uint32, stored api.Swarm) error {
-	lacksEncryption := sent.Encrypt != nil && *sent.Encrypt == api.EncryptAll && stored.Spec.Encrypt == nil
-	lacksPort := sent.TunnelPort != nil && stored.Spec.TunnelPort == nil
-	lacksMTU := sent.MTU != nil && *sent.MTU != 0 && stored.Spec.MTU == nil
-	lacksDataPort := dataPathPort != nil && stored.DataPathPort != *dataPathPort
-	if lacksEncryption || lacksPort || lacksMTU || lacksDataPort {
-		return errors.New("the managers have not applied the network settings: upgrade shoal on them, then run 'shoal update' with these flags")
-	}
-	return nil
-}
-
 // usualSwitchTime is how long a switch of the encryption takes without a message.
 const usualSwitchTime = 15 * time.Second
 
-// awaitTransport returns when the nodes have been told the settings that were sent.
-func awaitTransport(ctx context.Context, s *command.Shell, apiClient *client.Client, sent api.Transport, dataPathPort *uint32) error {
+// awaitEncryption returns when the nodes follow the setting for encryption.
+func awaitEncryption(ctx context.Context, s *command.Shell, apiClient *client.Client) error {
 	explain := sync.OnceFunc(func() {
 		fmt.Fprintln(s.Err, "Waiting until all nodes respond and the tunnel works between them; 'shoal problems' names a closed port within a minute")
 	})
@@ -66,10 +53,7 @@ func awaitTransport(ctx context.Context, s *command.Shell, apiClient *client.Cli
 			explain()
 		}
 		stored, err := apiClient.InspectSwarm(ctx)
-		if err != nil {
-			return err
-		}
-		if err := checkSupported(sent, dataPathPort, stored); err != nil || sent.Encrypt == nil || !stored.SwitchingEncryption {
+		if err != nil || !stored.SwitchingEncryption {
 			return err
 		}
 		if err := backoff.Pause(ctx, 500*time.Millisecond); err != nil {
@@ -81,7 +65,7 @@ func awaitTransport(ctx context.Context, s *command.Shell, apiClient *client.Cli
 }
 
 // reportEncryption tells the user of a new cluster whether its traffic is encrypted.
-func reportEncryption(ctx context.Context, s *command.Shell, apiClient *client.Client, sent api.Transport) error {
+func reportEncryption(ctx context.Context, s *command.Shell, apiClient *client.Client) error {
 	stored, err := apiClient.InspectSwarm(ctx)
 	if err != nil {
 		return err
@@ -89,5 +73,5 @@ func reportEncryption(ctx context.Context, s *command.Shell, apiClient *client.C
 	if stored.Spec.Encrypt != nil {
 		fmt.Fprint(s.Out, "All traffic between nodes is encrypted.\n\n")
 	}
-	return checkSupported(sent, nil, stored)
+	return nil
 }

@@ -50,8 +50,8 @@ func UpdateCommand(s *command.Shell) *command.Command {
 				return errors.New("nothing to change: specify a setting, such as --rebalance")
 			}
 			err := command.Reread(func() error { return updateCluster(ctx, apiClient, f.apply) })
-			if err == nil && f.Changed("encrypt", "tunnel-port", "mtu", "data-path-port") {
-				err = awaitTransport(ctx, s, apiClient, f.transport.settings(&f.Flags), f.dataPathPort())
+			if err == nil && f.Changed("encrypt") {
+				err = awaitEncryption(ctx, s, apiClient)
 			}
 			if err != nil {
 				return err

@@ -4,19 +4,23 @@ import (
 	"archive/tar"
 	"io"
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"strings"
 
-	"shoal/cli/build"
-	"shoal/internal/untar"
+	"shoal/cli/load/build"
+	"shoal/internal/host/untar"
 )
 
 // pack writes a file or directory as an archive whose root has this name.
+// A link that was named is followed, and others are copied as links.
 func pack(w io.Writer, source, name string) error {
+	source, err := filepath.EvalSymlinks(source)
+	if err != nil {
+		return err
+	}
 	out := tar.NewWriter(w)
-	err := filepath.WalkDir(source, func(file string, _ fs.DirEntry, err error) error {
+	err = filepath.Walk(source, func(file string, info fs.FileInfo, err error) error {
 		if err != nil {
 			return err
 		}
@@ -24,7 +28,7 @@ func pack(w io.Writer, source, name string) error {
 		if err != nil {
 			return err
 		}
-		return packOne(out, file, path.Join(name, filepath.ToSlash(below)), file == source)
+		return build.AddFile(out, file, path.Join(name, filepath.ToSlash(below)), info, nil)
 	})
 	if err != nil {
 		return err
@@ -32,22 +36,13 @@ func pack(w io.Writer, source, name string) error {
 	return out.Close()
 }
 
-// packOne: a link that was named is followed, others are copied as links.
-func packOne(out *tar.Writer, file, name string, follow bool) error {
-	info, err := os.Lstat(file)
-	if err == nil && follow {
-		info, err = os.Stat(file)
-	}
-	if err != nil {
-		return err
-	}
-	return build.AddFile(out, file, name, info, nil)
-}
-
-// unpack writes an archive below dir, its root under this name. Nothing is
+// unpack writes an archive below dir, with name in place of its root. Nothing is
 // written outside of dir, whatever the archive says: it comes from a container.
-func unpack(r io.Reader, dir, name string) error {
+func unpack(r io.Reader, root, dir, name string) error {
 	_, err := untar.Extract(r, dir, untar.Options{Rename: func(file string) string {
+		if root == "." || root == "/" { // the entries have no common first element
+			return path.Join(name, file)
+		}
 		_, below, _ := strings.Cut(file, "/")
 		return path.Join(name, below)
 	}})

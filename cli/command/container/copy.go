@@ -15,6 +15,7 @@ import (
 
 	"shoal/api/client"
 	"shoal/cli/command"
+	"shoal/cli/project"
 )
 
 // CopyCommand returns `shoal cp`.
@@ -31,7 +32,10 @@ func CopyCommand(s *command.Shell) *command.Command {
 			if in == out {
 				return errors.New("exactly one of source and destination must be a container path (TASK:PATH)")
 			}
-			ref, err := resolveTarget(ctx, api, from+to)
+			ref, err := project.Expand(ctx, s, api, from+to)
+			if err == nil {
+				ref, err = resolveTarget(ctx, api, ref)
+			}
 			if err != nil {
 				return err
 			}
@@ -60,6 +64,22 @@ func contents(file string) bool {
 	return file == "." || strings.HasSuffix(filepath.ToSlash(file), "/.")
 }
 
+// namesDirectory reports whether the spelling of a path requires a directory.
+func namesDirectory(file string) bool {
+	return contents(file) || strings.HasSuffix(filepath.ToSlash(file), "/")
+}
+
+// statTarget follows a link in a container, which the engine has resolved, and returns the path that it has described.
+func statTarget(ctx context.Context, api *client.Client, ref, target string) (string, container.PathStat, error) {
+	stat, err := api.ContainerStatPath(ctx, ref, target)
+	if err != nil || stat.Mode&os.ModeSymlink == 0 {
+		return target, stat, err
+	}
+	target = stat.LinkTarget
+	stat, err = api.ContainerStatPath(ctx, ref, target)
+	return target, stat, err
+}
+
 func copyOut(ctx context.Context, s *command.Shell, api *client.Client, ref, source, target string) error {
 	archive, stat, err := api.CopyFromContainer(ctx, ref, source)
 	if err != nil {
@@ -73,6 +93,9 @@ func copyOut(ctx context.Context, s *command.Shell, api *client.Client, ref, sou
 		_, err := io.Copy(s.Out, archive)
 		return err
 	}
+	if resolved, err := filepath.EvalSymlinks(target); err == nil { // write through a link, instead of replacing it
+		target = resolved
+	}
 	info, err := os.Stat(target)
 	there := err == nil && info.IsDir()
 	switch {
@@ -80,12 +103,12 @@ func copyOut(ctx context.Context, s *command.Shell, api *client.Client, ref, sou
 		return err
 	case err == nil && !there && stat.Mode.IsDir():
 		return fmt.Errorf("cannot copy directory %s of %s: %s is a file", source, ref, target)
-	case err != nil && strings.HasSuffix(target, "/") && !stat.Mode.IsDir():
+	case err != nil && namesDirectory(target) && !stat.Mode.IsDir():
 		return fmt.Errorf("directory %s does not exist", target)
 	}
 	dir, name := target, stat.Name
 	switch {
-	case contents(source):
+	case contents(source), stat.Name == "/":
 		name = "."
 		if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // as mkdir
 			return err
@@ -96,7 +119,7 @@ func copyOut(ctx context.Context, s *command.Shell, api *client.Client, ref, sou
 	if dir == "" {
 		dir = "."
 	}
-	return unpack(archive, dir, name)
+	return unpack(archive, stat.Name, dir, name)
 }
 
 func copyIn(ctx context.Context, s *command.Shell, api *client.Client, source, ref, target string) error {
@@ -110,11 +133,15 @@ func copyIn(ctx context.Context, s *command.Shell, api *client.Client, source, r
 	if err != nil {
 		return err
 	}
+	absolute, err := filepath.Abs(source) // ".." is no name
+	if err != nil {
+		return err
+	}
+	target, stat, err := statTarget(ctx, api, ref, target)
 	dir, name := path.Split(path.Clean(target))
-	stat, err := api.ContainerStatPath(ctx, ref, target)
 	switch {
 	case err == nil && stat.Mode.IsDir():
-		dir, name = target, filepath.Base(filepath.Clean(source))
+		dir, name = target, filepath.Base(absolute)
 		if contents(source) {
 			name = "."
 		}
@@ -122,7 +149,10 @@ func copyIn(ctx context.Context, s *command.Shell, api *client.Client, source, r
 		return fmt.Errorf("cannot copy directory %s: %s of %s is a file", source, target, ref)
 	case err != nil && !errdefs.IsNotFound(err):
 		return err
-	case err != nil && strings.HasSuffix(target, "/") && !info.IsDir():
+	case err != nil && namesDirectory(target) && !info.IsDir():
+		if _, err := api.ContainerInspect(ctx, ref); err != nil {
+			return err // it is the container that is missing
+		}
 		return fmt.Errorf("directory %s of %s does not exist", target, ref)
 	}
 	if dir == "" {
@@ -132,7 +162,7 @@ func copyIn(ctx context.Context, s *command.Shell, api *client.Client, source, r
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		packed.CloseWithError(pack(packed, filepath.Clean(source), name))
+		packed.CloseWithError(pack(packed, absolute, name))
 	}()
 	err = api.CopyToContainer(ctx, ref, dir, archive, container.CopyToContainerOptions{})
 	archive.Close()

@@ -16,7 +16,7 @@ import (
 	"shoal/api/client"
 	"shoal/api/runspec"
 	"shoal/cli/command"
-	"shoal/cli/internal/project"
+	"shoal/cli/project"
 	"shoal/internal/backoff"
 )
 
@@ -44,7 +44,7 @@ func ExecCommand(s *command.Shell) *command.Command {
 		Name: "exec", Operands: "[OPTIONS] SERVICE|TASK|CONTAINER COMMAND [ARG...]", Short: "Run a command in a task on any node",
 		Long:  targetHelp + "\nInput that is redirected from a file is passed on; a pipe needs -i. Returns the command's exit code.",
 		Flags: f, StopAtOperand: true, Min: 2, Max: -1, Completes: "service",
-		Run: project.Connected(s, project.ToChange, func(ctx context.Context, api *client.Client, args []string) error {
+		Run: project.Connected(s, func(ctx context.Context, api *client.Client, args []string) error {
 			o.Cmd, o.Env = commandAfter(args), env
 			o.AttachStdout, o.AttachStderr = !detach, !detach
 			o.Tty = o.Tty && !noTTY
@@ -174,7 +174,7 @@ func AttachCommand(s *command.Shell) *command.Command {
 		Long: "Specify a task by name, ID or slot (web.1). Ctrl-C detaches without stopping the process, unless it has a TTY.\n" +
 			"Returns the process's exit code if it exits.",
 		Flags: f, Min: 1, Max: 1, Completes: "service",
-		Run: project.Connected(s, project.ToChange, func(ctx context.Context, api *client.Client, args []string) error {
+		Run: project.Connected(s, func(ctx context.Context, api *client.Client, args []string) error {
 			o.Stream, o.Stdin, o.Stdout, o.Stderr = true, !noStdin, true, true
 			return attach(ctx, s, api, args[0], o)
 		}),

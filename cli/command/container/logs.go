@@ -3,10 +3,10 @@ package container
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
-	"regexp"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -18,8 +18,9 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/tasklog"
 	"shoal/cli/command"
-	"shoal/cli/internal/project"
+	"shoal/cli/project"
 	"shoal/internal/apierr"
+	"shoal/internal/text/lazyregexp"
 )
 
 // LogsFlags are those of docker service logs and docker logs.
@@ -61,7 +62,7 @@ func ServiceLogs(s *command.Shell) *command.Command {
 	var l LogsFlags
 	return &command.Command{
 		Name: "logs", Operands: "[OPTIONS] SERVICE|TASK", Short: "Show the logs of a service or task", Flags: l.flagsWithContainer(), Min: 1, Max: 1, Completes: "service",
-		Run: project.Connected(s, project.ToRead, func(ctx context.Context, api *client.Client, args []string) error {
+		Run: project.Connected(s, func(ctx context.Context, api *client.Client, args []string) error {
 			return logs(ctx, s, api, &l, args[0], false)
 		}),
 	}
@@ -71,13 +72,30 @@ func ServiceLogs(s *command.Shell) *command.Command {
 func LogsCommand(s *command.Shell) *command.Command {
 	var l LogsFlags
 	return &command.Command{
-		Name: "logs", Operands: "[OPTIONS] STACK|SERVICE|TASK|CONTAINER", Short: "Show the logs of a stack, service, task or container",
-		Long:  "Specify a task by name, ID or slot (web.1). In the directory of a compose file, 'web' is short for 'STACK_web'.",
-		Flags: l.flagsWithContainer(), Min: 1, Max: 1, Completes: "service",
-		Run: project.Connected(s, project.ToRead, func(ctx context.Context, api *client.Client, args []string) error {
+		Name: "logs", Operands: "[OPTIONS] [STACK|SERVICE|TASK|CONTAINER]", Short: "Show the logs of a stack, service, task or container",
+		Long: "Specify a task by name, ID or slot (web.1). In the directory of a compose file, 'web' is short for 'STACK_web',\n" +
+			"and the default is its stack.",
+		Flags: l.flagsWithContainer(), Max: 1, Completes: "service",
+		Run: project.Connected(s, func(ctx context.Context, api *client.Client, args []string) error {
+			if len(args) == 0 {
+				return projectLogs(ctx, s, api, &l)
+			}
 			return logs(ctx, s, api, &l, args[0], true)
 		}),
 	}
+}
+
+// projectLogs shows the logs of the working directory's stack.
+func projectLogs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags) error {
+	stacks, err := api.ListStacks(ctx)
+	if err != nil {
+		return err
+	}
+	stack := project.StackOf(project.Here(), stacks)
+	if stack == "" {
+		return errors.New("this directory names no deployed stack: pass a stack, service or task; see 'shoal ls'")
+	}
+	return logs(ctx, s, api, l, stack, true)
 }
 
 // logs shows what ref says: a service first, then a task, then a container or a stack.
@@ -123,8 +141,8 @@ func isStack(ctx context.Context, api *client.Client, name string) bool {
 }
 
 var (
-	slotName = regexp.MustCompile(`^[^.]+\.\d+$`)
-	taskID   = regexp.MustCompile(`^([0-9a-z]{12}|[0-9a-z]{25})$`) // as tables print it; a service can have such a name too
+	slotName = lazyregexp.New(`^[^.]+\.\d+$`)
+	taskID   = lazyregexp.New(`^([0-9a-z]{12}|[0-9a-z]{25})$`) // as tables print it; a service can have such a name too
 )
 
 // otherLogs tries a slot with its earlier tasks, a container, and last what only saved logs or the prefixes of lines name.

@@ -16,16 +16,16 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/tasklog"
 	"shoal/cli/command"
-	"shoal/internal/plain"
-	"shoal/internal/timeutil"
+	"shoal/internal/text/plain"
+	"shoal/internal/text/timeutil"
 )
 
 const attributePrefix = "com.docker.swarm."
 
 // Query returns what the flags select. The caller sets its stack, service or task.
 func (l *LogsFlags) Query() (q tasklog.Query, err error) {
-	q = tasklog.Query{Revision: uint64(l.revision), Container: l.container, Follow: l.Follow} //nolint:gosec // at least 0
-	q.Grep = l.grep
+	q = tasklog.Query{Revision: uint64(l.revision), Container: l.container, Follow: l.Follow, //nolint:gosec // at least 0
+		Grep: l.grep}
 	if _, err := q.Matcher(); err != nil {
 		return q, &command.ExitError{Code: command.CodeFlag, Err: err}
 	}

@@ -13,7 +13,7 @@ import (
 	"shoal/api/access"
 	"shoal/api/client"
 	"shoal/cli/command"
-	"shoal/cli/internal/project"
+	"shoal/cli/project"
 )
 
 // PortForwardCommand returns `shoal port-forward`.
@@ -26,7 +26,7 @@ func PortForwardCommand(s *command.Shell) *command.Command {
 		Long: "Forwards connections to a container port on any node, whether or not it is published. LOCAL 0 selects a free port.\n" +
 			targetHelp + " Runs until interrupted.",
 		Flags: f, Min: 2, Max: -1, Completes: "service",
-		Run: project.Connected(s, project.ToChange, func(ctx context.Context, api *client.Client, args []string) error {
+		Run: project.Connected(s, func(ctx context.Context, api *client.Client, args []string) error {
 			if net.ParseIP(address) == nil {
 				return command.BadFlag("address", address, "must be an IP address")
 			}

@@ -12,23 +12,25 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/container"
 
-	"github.com/docker/docker/api/types/swarm"
-
 	"shoal/api"
 	"shoal/api/client"
+	"shoal/api/stackspec"
 	"shoal/cli/command"
-	"shoal/cli/internal/project"
+	"shoal/cli/load/compose"
 	"shoal/cli/progress"
-	"shoal/internal/apierr"
+	"shoal/cli/project"
 	"shoal/internal/backoff"
 )
 
 // codeNotRun is Docker's exit code for a failure that is not the command's.
 const codeNotRun = 125
 
-// RunCommand returns `shoal run`.
-func RunCommand(s *command.Shell) *command.Command {
-	var r api.OneOffRequest
+// FindUndeployed returns the service with a name from the files of its stack, or compose.ErrNoProfileService.
+type FindUndeployed func(ctx context.Context, c *client.Client, name string) (*stackspec.Undeployed, error)
+
+// RunCommand returns `shoal run`. newFinder may add flags.
+func RunCommand(s *command.Shell, newFinder func(*command.Shell, *command.Flags) FindUndeployed) *command.Command {
+	var r stackspec.OneOffRequest
 	var replica int64
 	var timeout time.Duration
 	f := &command.Flags{}
@@ -43,13 +45,15 @@ func RunCommand(s *command.Shell) *command.Command {
 	for _, name := range []string{"rm", "no-deps", "no-TTY,T"} {
 		f.Toggle(new(bool), name, "Accepted for Compose compatibility; this is the default")
 	}
+	find := newFinder(s, f)
 	return &command.Command{
 		Name: "run", Operands: "[OPTIONS] SERVICE [COMMAND [ARG...]]", Short: "Run a one-off command with the settings of a service",
 		Long: "Starts a task with the service's image, variables, secrets, networks and volumes. It receives no traffic,\n" +
-			"and is removed when the command ends or this client is gone.\n\n" +
+			"and is removed when the command ends or this client is gone.\n" +
+			"A service behind a profile that is not deployed is read from the stack's files, so run it in their checkout.\n\n" +
 			"Exit codes: the command's, 124 timed out, 125 it could not be run to its end, 130 interrupted.",
 		Flags: f, StopAtOperand: true, Min: 1, Max: -1, Completes: "service",
-		Run: project.Connected(s, project.ToChange, func(ctx context.Context, apiClient *client.Client, args []string) error {
+		Run: project.Connected(s, func(ctx context.Context, apiClient *client.Client, args []string) error {
 			r.Args, r.Replica = commandAfter(args), int(replica)
 			if f.Changed("entrypoint") && len(r.Entrypoint) == 0 {
 				r.Entrypoint, r.Args = r.Args, nil
@@ -63,7 +67,7 @@ func RunCommand(s *command.Shell) *command.Command {
 			}
 			limited, cancel := context.WithTimeout(ctx, cmp.Or(timeout, math.MaxInt64))
 			defer cancel()
-			code, err := (&oneOff{shell: s, client: apiClient, request: r}).run(limited, args[0])
+			code, err := (&oneOff{shell: s, client: apiClient, request: r, find: find}).run(limited, args[0])
 			switch {
 			case err == nil:
 				return endedWith(code)
@@ -81,7 +85,8 @@ func RunCommand(s *command.Shell) *command.Command {
 type oneOff struct {
 	shell     *command.Shell
 	client    *client.Client
-	request   api.OneOffRequest
+	find      FindUndeployed
+	request   stackspec.OneOffRequest
 	heartbeat api.OneOffHeartbeat
 	status    api.OneOff
 }
@@ -90,11 +95,8 @@ func (o *oneOff) run(ctx context.Context, service string) (exitCode int, err err
 	if o.request.TTY && o.request.Stdin && !o.shell.Terminal().Is {
 		return 0, errors.New("the input device is not a TTY: remove -t")
 	}
+	o.request.OmitVolumesInUse = true
 	o.status, err = o.create(ctx, service)
-	if errdefs.IsNotFound(err) { // either the service or the route
-		_, _, err = o.client.InspectService(ctx, service, swarm.ServiceInspectOptions{})
-		err = cmp.Or(err, errors.New("the cluster does not support one-off tasks yet: upgrade all managers and run 'shoal cluster finalize'"))
-	}
 	if err != nil {
 		return 0, err
 	}
@@ -114,19 +116,21 @@ func (o *oneOff) run(ctx context.Context, service string) (exitCode int, err err
 	return o.attachAndStart(ctx)
 }
 
-// create asks to omit volumes only after a conflict, because older managers refuse that field.
+// create looks in the files for a service that the cluster does not have.
 func (o *oneOff) create(ctx context.Context, service string) (api.OneOff, error) {
-	status, conflict := o.client.CreateOneOff(ctx, service, o.request)
-	if !errdefs.IsConflict(conflict) {
-		return status, conflict
+	status, errCreate := o.client.CreateStackOneOff(ctx, service, o.request)
+	if !errdefs.IsNotFound(errCreate) {
+		return status, errCreate
 	}
-	request := o.request
-	request.OmitVolumesInUse = true
-	status, err := o.client.CreateOneOff(ctx, service, request)
-	if apierr.UnknownField(err) != "" {
-		return status, conflict
+	undeployed, err := o.find(ctx, o.client, service)
+	if errors.Is(err, compose.ErrNoProfileService) {
+		return status, errCreate
 	}
-	return status, err
+	if err != nil {
+		return status, err
+	}
+	o.request.Undeployed = undeployed
+	return o.client.CreateStackOneOff(ctx, undeployed.Spec.Services[0].Name, o.request)
 }
 
 func (o *oneOff) attachAndStart(ctx context.Context) (exitCode int, err error) {

@@ -12,8 +12,8 @@ import (
 
 	"shoal/api"
 	"shoal/api/client"
-	"shoal/api/converge"
 	"shoal/cli/command"
+	"shoal/core/converge"
 	"shoal/internal/apierr"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"shoal/api/client"
 	"shoal/cli/command"
-	"shoal/cli/internal/project"
+	"shoal/cli/project"
 )
 
 // TopCommand returns `shoal top`.
@@ -20,7 +20,7 @@ func TopCommand(s *command.Shell) *command.Command {
 		Name: "top", Reports: true, Operands: "[OPTIONS] SERVICE|TASK|CONTAINER [PS OPTIONS]", Short: "Show the running processes of a task",
 		Long:  targetHelp,
 		Flags: f, StopAtOperand: true, Min: 1, Max: -1, Completes: "service",
-		Run: project.Connected(s, project.ToRead, func(ctx context.Context, api *client.Client, args []string) error {
+		Run: project.Connected(s, func(ctx context.Context, api *client.Client, args []string) error {
 			ref, err := resolveTarget(ctx, api, args[0])
 			if err != nil {
 				return err

@@ -18,7 +18,7 @@ import (
 	"shoal/cli/command/container"
 	"shoal/cli/format"
 	"shoal/cli/progress"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 )
 
 func logs(s *command.Shell) *command.Command {

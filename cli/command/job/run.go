@@ -50,8 +50,10 @@ func start(ctx context.Context, api *client.Client, job string) (jobspec.Run, er
 
 // await streams the logs of a run, and converts its result to an exit code.
 func await(ctx context.Context, s *command.Shell, api *client.Client, job string, r jobspec.Run, timeout time.Duration) error {
-	l := container.LogsFlags{Raw: true}
-	l.Follow = true
+	l := container.LogsFlags{
+		Raw:    true,
+		Follow: true,
+	}
 	r, err := follow(ctx, s, api, l, job, r, timeout)
 	s.Report(r)
 	name := fmt.Sprintf("run %.12s of job %s", r.ID, job)

@@ -5,7 +5,7 @@ import (
 
 	"shoal/api/client"
 	"shoal/cli/command"
-	"shoal/cli/internal/provision"
+	"shoal/cli/workflow/provision"
 )
 
 const addHelp = `Prepares and joins the hosts as 'shoal cluster create' does, and admits them in the firewalls of the other nodes.

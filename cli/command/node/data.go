@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
@@ -40,9 +39,6 @@ func listData(ctx context.Context, api *client.Client) (d clusterData, err error
 func warnAboutData(ctx context.Context, s *command.Shell, api *client.Client, node swarm.Node) (bool, error) {
 	host := node.Description.Hostname
 	data, err := listData(ctx, api)
-	if errdefs.IsNotFound(err) || errdefs.IsNotImplemented(err) {
-		return false, nil // the managers do not track volumes
-	}
 	if err != nil {
 		return false, fmt.Errorf("list the data on node %s: %w", host, err)
 	}
@@ -138,9 +134,6 @@ func warnAboutDisks(ctx context.Context, s *command.Shell, api *client.Client, n
 func warnAboutImages(ctx context.Context, s *command.Shell, api *client.Client, node swarm.Node) (bool, error) {
 	host := node.Description.Hostname
 	images, err := api.ListLastImageCopies(ctx, node.ID)
-	if errdefs.IsNotFound(err) || errdefs.IsNotImplemented(err) {
-		return false, nil // the leader is too old to know
-	}
 	if err != nil {
 		return false, fmt.Errorf("list the images on node %s: %w", host, err)
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,10 +14,10 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
-	"shoal/api/converge"
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/progress"
+	"shoal/core/converge"
 )
 
 func nodeDrain(s *command.Shell) *command.Command {
@@ -76,11 +77,14 @@ func runNodeDrain(ctx context.Context, s *command.Shell, api *client.Client, ref
 	return waitEmpty(ctx, s, api, refs, ids, timeout)
 }
 
-// warnAboutVolumes names the services whose data a drain leaves behind. The drain itself
-// reports errors, and managers of version 0.1.0 have no volumes to list.
+// warnAboutVolumes names the services whose data a drain leaves behind.
 func warnAboutVolumes(ctx context.Context, s *command.Shell, api *client.Client, refs []string) {
-	volumes, _ := api.ListVolumes(ctx, false)
-	claims, _ := api.ListClaims(ctx)
+	volumes, volumesErr := api.ListVolumes(ctx, false)
+	claims, claimsErr := api.ListClaims(ctx)
+	if err := cmp.Or(volumesErr, claimsErr); err != nil {
+		fmt.Fprintf(s.Err, "WARNING: cannot tell which volumes stay on the node: %v\n", err)
+		return
+	}
 	for _, v := range volumes {
 		onNode := func(ref string) bool {
 			return ref != "" && (strings.EqualFold(ref, v.Node) || strings.HasPrefix(v.Location.NodeID, ref))
@@ -98,7 +102,7 @@ func warnAboutVolumes(ctx context.Context, s *command.Shell, api *client.Client,
 func fateOfTasks(v volumespec.Volume, claims []volumespec.ClaimStatus) string {
 	failsOver := func(c volumespec.ClaimStatus) bool { return v.Claimed && c.Name == v.Name && c.Failover != nil }
 	if !slices.ContainsFunc(claims, failsOver) {
-		return "its tasks wait for it unless it has on_node_loss: empty"
+		return "its tasks wait for it unless it has on_node_loss: empty, or is unnamed and their container has the label shoal.volume.on-node-loss=empty"
 	}
 	return "its tasks stop and wait for it. If the node goes down, they fail over only if the standby copy was refreshed " +
 		"after they had stopped, which 'shoal node drain --wait' waits for"
@@ -213,8 +217,8 @@ func untilRefreshed(ctx context.Context, s *command.Shell, api *client.Client, r
 	}
 	return progress.Until(ctx, func(ctx context.Context) (bool, error) {
 		status, err := api.InspectMaintenance(ctx, id)
-		if errdefs.IsNotFound(err) || errdefs.IsNotImplemented(err) || errdefs.IsPermissionDenied(err) {
-			return true, nil // the managers are too old to know, or the token may not ask
+		if errdefs.IsPermissionDenied(err) {
+			return true, nil // the token may not ask
 		}
 		isDone := true
 		for _, v := range status.Volumes {

@@ -20,7 +20,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/progress"
-	"shoal/internal/shellword"
+	"shoal/internal/text/shellword"
 )
 
 const maintainHelp = `Runs COMMAND on this machine once for each node, by default all of them, and for the leader last.

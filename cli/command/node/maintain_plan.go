@@ -5,21 +5,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
 	"shoal/api/overview"
-	"shoal/internal/hostinfo"
-	"shoal/internal/shellword"
+	"shoal/internal/host/hostinfo"
+	"shoal/internal/text/lazyregexp"
+	"shoal/internal/text/shellword"
 )
 
 // hostWord matches what is neither an option nor special to a remote shell. Nodes choose their own names.
-var hostWord = regexp.MustCompile(`^[\w:][\w.:-]*$`)
+var hostWord = lazyregexp.New(`^[\w:][\w.:-]*$`)
 
 // plan checks all nodes before anything changes, and prints and returns them in their order.
 func (m *maintenance) plan(ctx context.Context, nodes []overview.Node) ([]overview.Node, error) {
@@ -35,9 +34,6 @@ func (m *maintenance) plan(ctx context.Context, nodes []overview.Node) ([]overvi
 	states, resumed := map[string]api.Maintenance{}, false
 	for _, n := range nodes {
 		states[n.ID], err = m.cluster.InspectMaintenance(ctx, n.ID)
-		if errdefs.IsNotFound(err) || errdefs.IsNotImplemented(err) { // the node exists, so the route does not
-			return nil, errors.New("the managers do not support maintenance; upgrade them, and run 'shoal cluster finalize'")
-		}
 		if err != nil {
 			return nil, fmt.Errorf("check node %s: %w", n.Name, err)
 		}
@@ -115,7 +111,7 @@ func (m *maintenance) bootID(ctx context.Context, n overview.Node) (string, erro
 	case len(list) > 0 && list[0].Error != "":
 		return "", errors.New(list[0].Error)
 	case len(list) == 0 || list[0].Host == nil || list[0].Host.BootID == "":
-		return "", errors.New("it does not report reboots; upgrade shoal there, or add --reboot-wait 0 if COMMAND never reboots")
+		return "", errors.New("it does not report reboots; add --reboot-wait 0 if COMMAND never reboots")
 	}
 	return list[0].Host.BootID, nil
 }

@@ -15,7 +15,6 @@ import (
 
 	"shoal/api"
 	"shoal/api/overview"
-	"shoal/api/stackspec"
 	"shoal/api/usage"
 	"shoal/api/volumespec"
 	"shoal/cli/command"
@@ -48,12 +47,12 @@ func (h *hosts) outage() error {
 }
 
 func (h *hosts) Overview(context.Context, overview.Query) (overview.Overview, error) {
-	leader := &api.ManagerStatus{ManagerStatus: swarm.ManagerStatus{Leader: true}}
+	leader := &api.ManagerStatus{Leader: true}
 	o := overview.Overview{Nodes: []overview.Node{
 		{ID: "h1", Name: "h1", Addr: "a1", ManagerStatus: leader}, {ID: "h2", Name: "h2", Addr: "a2"},
 	}}
 	if h.breaks && len(h.steps) > 0 {
-		o.Services = []overview.Service{{Progress: stackspec.Progress{Name: "db", Desired: 1}}}
+		o.Services = []overview.Service{{Name: "db", Desired: 1}}
 	}
 	return o, h.outage()
 }

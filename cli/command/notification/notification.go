@@ -57,7 +57,7 @@ func add(s *command.Shell) *command.Command {
 			}
 			err = apiClient.AddDestination(ctx, spec)
 			if err != nil {
-				return command.NeedsUpgrade(err, "notifications")
+				return err
 			}
 			fmt.Fprintf(s.Out, "Added destination %s, which accepted a test message.\n", spec.Name)
 			if spec.Secret != "" && o.secretFile == "" {

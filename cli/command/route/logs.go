@@ -9,8 +9,8 @@ import (
 	"shoal/api/client"
 	"shoal/api/usage"
 	"shoal/cli/command"
-	"shoal/cli/internal/figures"
-	"shoal/internal/timeutil"
+	"shoal/cli/figures"
+	"shoal/internal/text/timeutil"
 )
 
 func logs(s *command.Shell) *command.Command {

@@ -96,7 +96,7 @@ func editShared(ctx context.Context, s *command.Shell, api *client.Client, names
 	if err != nil {
 		return err
 	}
-	if err := updateSettings(ctx, api, stored); err != nil {
+	if err := api.UpdateRouteSettings(ctx, stored); err != nil {
 		return err
 	}
 	fmt.Fprintln(s.Out, strings.Join(names, "\n"))

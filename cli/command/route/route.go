@@ -13,8 +13,8 @@ import (
 	"shoal/api/ingress"
 	"shoal/api/usage"
 	"shoal/cli/command"
+	"shoal/cli/figures"
 	"shoal/cli/format"
-	"shoal/cli/internal/figures"
 )
 
 // Command returns `shoal route`.

@@ -3,7 +3,6 @@ package route
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -17,10 +16,9 @@ import (
 	"shoal/api/ingress"
 	"shoal/api/netpolicy"
 	"shoal/cli/command"
-	"shoal/cli/internal/localfile"
-	"shoal/cli/option"
-	"shoal/internal/apierr"
-	"shoal/internal/keyvalue"
+	"shoal/cli/load/option"
+	"shoal/cli/localfile"
+	"shoal/internal/text/keyvalue"
 )
 
 // settingFlags collects changes until the stored settings are known.
@@ -80,7 +78,7 @@ func newSettingFlags() *settingFlags {
 	f.toggle(&s.ProxyProtocol, "proxy-protocol", "Accept the PROXY protocol from trusted proxies")
 	f.toggle(&s.AccessLog, "access-log", "Write an access log on each ingress node")
 	f.toggle(&s.TraefikLabels, "traefik-labels", "Create routes from Traefik's labels")
-	value(f, &s.TraefikMode, keyvalue.Verbatim, "mode", "traefik-mode", "full, or basic for no middlewares, container labels or HTTPS by default")
+	value(f, &s.TraefikMode, keyvalue.Verbatim, "mode", "traefik-mode", "How Traefik's labels are read; full is the only mode")
 	isExposed := true
 	f.Toggle(&isExposed, "traefik-exposed-by-default", "Read the labels of services without traefik.enable=true")
 	f.Find("traefik-exposed-by-default").Def("true")
@@ -125,7 +123,7 @@ func settings(s *command.Shell) *command.Command {
 			}
 			if !reflect.DeepEqual(f.next, stored.Settings) {
 				stored.Settings = f.next
-				if err := updateSettings(ctx, api, stored); err != nil {
+				if err := api.UpdateRouteSettings(ctx, stored); err != nil {
 					return err
 				}
 				stored, err = api.RouteSettings(ctx) // the managers may have completed them
@@ -142,7 +140,7 @@ func settings(s *command.Shell) *command.Command {
 func previewSettings(ctx context.Context, s *command.Shell, api *client.Client, stored ingress.StoredSettings) error {
 	plan, err := api.PlanRouteSettings(ctx, stored)
 	if err != nil {
-		return command.NeedsUpgrade(err, "--dry-run")
+		return err
 	}
 	s.Report(plan)
 	printRoutes := func(sign string, byService map[string][]ingress.Route) {
@@ -161,14 +159,6 @@ func previewSettings(ctx context.Context, s *command.Shell, api *client.Client, 
 	return nil
 }
 
-func updateSettings(ctx context.Context, api *client.Client, stored ingress.StoredSettings) error {
-	err := api.UpdateRouteSettings(ctx, stored)
-	if apierr.UnknownField(err) != "" {
-		return errors.New("the cluster does not support this setting yet: upgrade all managers and run 'shoal cluster finalize'")
-	}
-	return err
-}
-
 func printSettings(out io.Writer, s ingress.Settings) error {
 	floating, _ := s.FloatingAddr.MarshalText() // empty if there is none
 	w := tabwriter.NewWriter(out, 0, 1, 2, ' ', 0)
@@ -179,7 +169,6 @@ func printSettings(out io.Writer, s ingress.Settings) error {
 	fmt.Fprintf(w, "PROXY protocol:\t%t\nAccess log:\t%t\nTraefik labels:\t%t\n", s.ProxyProtocol, s.AccessLog, s.TraefikLabels)
 	fmt.Fprintf(w, "ACME email:\t%s\nACME directory:\t%s\n", cmp.Or(s.ACMEEmail, "none"), s.ACMEDirectory)
 	if s.TraefikLabels {
-		fmt.Fprintf(w, "Traefik mode:\t%s\n", cmp.Or(s.TraefikMode, ingress.TraefikBasic))
 		fmt.Fprintf(w, "Exposed by default:\t%t\n", !s.TraefikOptIn)
 	}
 	if s.PublicHTTPSPort != 0 {

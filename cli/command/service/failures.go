@@ -47,7 +47,11 @@ func serviceFailures(s *command.Shell) *command.Command {
 
 // warnOfFailures adds recent failures to `service ls`. They go to standard error, because scripts parse the table.
 func warnOfFailures(ctx context.Context, s *command.Shell, apiClient *client.Client, services []api.Service) {
-	found, _ := apiClient.Failures(ctx, failure.Query{Limit: 1}) // an older cluster has no history
+	found, err := apiClient.Failures(ctx, failure.Query{Limit: 1})
+	if err != nil {
+		fmt.Fprintf(s.Err, "WARNING: cannot read the recent failures: %v\n", err)
+		return
+	}
 	var lines []string
 	for _, listed := range services {
 		if summary := found.Services[listed.ID]; summary.LastDay > 0 {

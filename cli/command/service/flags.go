@@ -8,7 +8,7 @@ import (
 	"github.com/docker/cli/opts/swarmopts"
 
 	"shoal/cli/command"
-	"shoal/cli/option"
+	"shoal/cli/load/option"
 	"shoal/cli/progress"
 )
 

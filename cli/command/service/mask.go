@@ -7,8 +7,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/specdiff"
 	"shoal/cli/command"
+	"shoal/core/specdiff"
 )
 
 // PrintMasked prints a diff or plan of a stack. If the stack belongs to a release, that
@@ -22,7 +22,7 @@ func PrintMasked(ctx context.Context, s *command.Shell, stack string, write func
 		return err
 	}
 	stored, err := api.ReleaseLookup(ctx, stack)
-	if errdefs.IsNotFound(err) || errdefs.IsPermissionDenied(err) { // managers without releases, and viewers, whose specs are redacted
+	if errdefs.IsNotFound(err) || errdefs.IsPermissionDenied(err) { // stacks without a release, and viewers, whose specs are redacted
 		return write(s.Out)
 	}
 	if err != nil {

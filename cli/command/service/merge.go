@@ -14,7 +14,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/cli/command"
-	"shoal/internal/gpu"
+	"shoal/core/gpu"
 )
 
 // whole is the key of lists whose entries are their own key.

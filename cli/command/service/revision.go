@@ -12,12 +12,11 @@ import (
 
 	"shoal/api"
 	"shoal/api/client"
-	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/cli/internal/restorable"
 	"shoal/cli/progress"
+	"shoal/core/specdiff"
 )
 
 func serviceHistory(s *command.Shell) *command.Command {
@@ -32,10 +31,10 @@ func serviceHistory(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			var missing restorable.Missing
-			if !l.Quiet && slices.ContainsFunc(h.Revisions, func(r api.Revision) bool { return restorable.IsBuilt(r.Run) }) {
+			var missing progress.MissingImages
+			if !l.Quiet && slices.ContainsFunc(h.Revisions, func(r api.Revision) bool { return progress.IsBuilt(r.Run) }) {
 				images, err := apiClient.ListMissingServiceImages(ctx, h.ServiceID)
-				missing = restorable.Collect(s, images, err)
+				missing = progress.CollectMissingImages(s, images, err)
 			}
 			defer missing.Explain(s)
 			rows := format.RevisionRows(h, time.Now())
@@ -46,7 +45,7 @@ func serviceHistory(s *command.Shell) *command.Command {
 			}
 			s.ReportSpecs(entries)
 			table := format.RevisionTable()
-			if slices.ContainsFunc(h.Revisions, func(r api.Revision) bool { return r.StackRevision != 0 }) {
+			if slices.ContainsFunc(h.Revisions, func(r api.Revision) bool { return r.StackRevision != 0 && r.StackRevision != r.Number }) {
 				table.Default += "\t{{.StackRevision}}"
 			}
 			return format.Write(s.Out, table, l.Format, l.Quiet, rows)
@@ -91,7 +90,7 @@ func serviceDiff(s *command.Shell) *command.Command {
 }
 
 func asStack(r api.Revision) stackspec.Spec {
-	return stackspec.Spec{Services: []api.ServiceSpec{{ServiceSpec: r.Spec, Run: r.Run, Settings: api.Settings{Routes: r.Routes}}}}
+	return stackspec.Spec{Services: []api.ServiceSpec{{ServiceSpec: r.Spec, Run: r.Run, Routes: r.Routes}}}
 }
 
 // RevisionNumbers parses operands that are revision numbers.

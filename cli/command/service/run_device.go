@@ -6,7 +6,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"shoal/api/runspec"
-	"shoal/cli/option"
+	"shoal/cli/load/option"
 )
 
 // deviceKey is what --device-rm names a device by.

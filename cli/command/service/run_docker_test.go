@@ -15,9 +15,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/id"
-	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 	"shoal/worker/engine/enginetest"
 	"shoal/worker/executor"

@@ -11,7 +11,7 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/cli/command"
-	"shoal/cli/option"
+	"shoal/cli/load/option"
 )
 
 // runFlags are docker run's flags for what Docker's service spec cannot say.

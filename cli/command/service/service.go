@@ -1,11 +1,10 @@
-// Package service implements `shoal service` and `shoal rebalance`.
+// Package service implements `shoal service`, `shoal autoscale` and `shoal rebalance`.
 package service
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/swarm"
@@ -15,6 +14,7 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/command/container"
 	"shoal/cli/progress"
+	"shoal/internal/text/lazyregexp"
 )
 
 // Command returns `shoal service`.
@@ -115,11 +115,11 @@ func (f *serviceFlags) newSpec(name, mode string, envFiles, args []string) (swar
 	if err != nil {
 		return spec, err
 	}
-	env, err := opts.ReadKVEnvStrings(envFiles, f.env.add)
+	env, err := readEnvFiles(envFiles)
 	if err != nil {
 		return spec, fmt.Errorf("--env-file: %w", err)
 	}
-	f.env.add = env
+	f.env.add = append(env, f.env.add...)
 	spec.Name, spec.Mode = name, m
 	spec.TaskTemplate.ContainerSpec.Image = args[0]
 	if len(args) > 1 {
@@ -128,7 +128,7 @@ func (f *serviceFlags) newSpec(name, mode string, envFiles, args []string) (swar
 	return spec, f.apply(&spec)
 }
 
-var serviceNamePattern = regexp.MustCompile(`^[a-zA-Z0-9](?:[-_]*[A-Za-z0-9]+)*$`)
+var serviceNamePattern = lazyregexp.New(`^[a-zA-Z0-9](?:[-_]*[A-Za-z0-9]+)*$`)
 
 func checkName(name string) error {
 	const longest = 63 // a DNS label

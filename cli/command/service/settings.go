@@ -14,7 +14,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
 	"shoal/cli/command"
-	"shoal/cli/internal/extension"
+	"shoal/cli/load/extension"
 )
 
 // settingFlags are the flags of the declared extensions.

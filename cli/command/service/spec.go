@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/cli/command"
-	"shoal/cli/internal/extension"
+	"shoal/cli/load/extension"
 )
 
 // newSpec is what Docker's client posts when no flag is given.

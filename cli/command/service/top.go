@@ -9,8 +9,8 @@ import (
 	"shoal/api/client"
 	"shoal/api/usage"
 	"shoal/cli/command"
+	"shoal/cli/figures"
 	"shoal/cli/format"
-	"shoal/cli/internal/figures"
 )
 
 func serviceTop(s *command.Shell) *command.Command {

@@ -15,7 +15,7 @@ import (
 	"shoal/api/rollout"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
-	"shoal/cli/internal/extension"
+	"shoal/cli/load/extension"
 	"shoal/cli/progress"
 )
 

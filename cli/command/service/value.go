@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -14,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/cli/command"
+	"shoal/internal/text/lazyregexp"
 )
 
 // placementPrefs are spread=DESCRIPTOR preferences.
@@ -80,7 +80,7 @@ func (p positive) Set(s string) error {
 // would compute any exponent.
 type cpus struct{ p *opts.NanoCPUs }
 
-var decimalNumber = regexp.MustCompile(`^[0-9]{0,6}(\.[0-9]+)?$`)
+var decimalNumber = lazyregexp.New(`^[0-9]{0,6}(\.[0-9]+)?$`)
 
 func (c cpus) Set(s string) error {
 	if !decimalNumber.MatchString(s) || s == "" {
@@ -163,7 +163,7 @@ func validateGeneric(s string) (string, error) {
 	return s, nil
 }
 
-var capabilityName = regexp.MustCompile(`^[A-Za-z][A-Za-z_]*$`)
+var capabilityName = lazyregexp.New(`^[A-Za-z][A-Za-z_]*$`)
 
 func validateCapability(s string) (string, error) {
 	if !capabilityName.MatchString(s) {
@@ -175,7 +175,7 @@ func validateCapability(s string) (string, error) {
 // stopSignal is a name or a number.
 type stopSignal struct{ p *string }
 
-var signalName = regexp.MustCompile(`^(?i)(SIG)?[A-Z][A-Z0-9]*([+-][0-9]+)?$`)
+var signalName = lazyregexp.New(`^(?i)(SIG)?[A-Z][A-Z0-9]*([+-][0-9]+)?$`)
 
 func (g stopSignal) Set(s string) error {
 	if n, err := strconv.Atoi(s); err == nil {

@@ -5,8 +5,7 @@ import (
 	"fmt"
 
 	"shoal/cli/command"
-	"shoal/cli/internal/agefile"
-	"shoal/cli/internal/localfile"
+	"shoal/cli/localfile"
 )
 
 // AgeKey is the value of --age-key. The nil value has no key.
@@ -20,14 +19,14 @@ func AddAgeKeyFlag(f *command.Flags) *AgeKey {
 }
 
 // read returns nil without the flag.
-func (k *AgeKey) read(s *command.Shell) (key *agefile.Key, err error) {
+func (k *AgeKey) read(s *command.Shell) (key *localfile.AgeKey, err error) {
 	if k == nil || k.file == "" {
 		return key, nil
 	}
-	if _, err := agefile.ParseKey(k.file); err == nil { // the next error would quote it
+	if _, err := localfile.ParseAgeKey(k.file); err == nil { // the next error would quote it
 		return nil, errors.New("--age-key takes the name of a file, and not the key: use <(printenv VARIABLE) for a variable")
 	}
-	key, err = agefile.ReadKey(k.file, s.In)
+	key, err = localfile.ReadAgeKey(k.file, s.In)
 	if err != nil {
 		return nil, fmt.Errorf("--age-key: %s: %w", localfile.DisplayName(k.file), err)
 	}

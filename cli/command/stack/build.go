@@ -18,14 +18,13 @@ import (
 
 	"shoal/api/access"
 	"shoal/api/client"
-	"shoal/api/gitspec"
 	"shoal/api/imagespec"
-	"shoal/api/runspec"
 	"shoal/api/stackspec"
-	"shoal/cli/build"
 	"shoal/cli/command"
-	"shoal/cli/compose"
+	"shoal/cli/load/build"
+	"shoal/cli/load/compose"
 	"shoal/cli/progress"
+	"shoal/cli/workflow/prepare"
 )
 
 // provideImages sets the images of the services that have a build section, and returns the
@@ -33,16 +32,17 @@ import (
 func provideImages(
 	ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, p *compose.Project, rights access.Rights,
 ) (map[string]bool, error) {
-	built := map[string]bool{}
-	for _, b := range p.Builds {
-		unnamed := strings.EqualFold(b.Name, p.Name+"-"+b.Service)
-		built[b.Name] = built[b.Name] || unnamed || !d.compose.noBuild
-	}
+	built := prepare.BuiltNames(p, !d.compose.noBuild)
 	switch {
 	case len(built) == 0 || !rights.CanDeploy(p.Name): // the manager explains its refusal
 		return built, nil
-	case d.plan || d.compose.noBuild:
-		return built, keepBuilt(ctx, s, api, built, &p.Spec, d.compose.noBuild)
+	case d.compose.noBuild:
+		return built, prepare.KeepBuilt(ctx, api, built, &p.Spec, true)
+	case d.plan:
+		for _, service := range prepare.UsersOf(built, &p.Spec) {
+			fmt.Fprintf(s.Err, "service %s: image is built at deploy time; the plan assumes it is unchanged\n", service.Name)
+		}
+		return built, prepare.KeepBuilt(ctx, api, built, &p.Spec, false)
 	}
 	b, err := newBuilder(s, api)
 	if err != nil {
@@ -51,7 +51,7 @@ func provideImages(
 	if d.wait.Quiet {
 		b.Progress = io.Discard
 	}
-	if err := chooseBases(ctx, api, p, d.pull, s.Getenv(gitspec.EnvPullOnly)); err != nil {
+	if err := chooseBases(ctx, api, p, d.pull, s.PullOnly); err != nil {
 		return nil, err
 	}
 	isInCluster, err := buildsInCluster(ctx, api, b, p.Name, rights)
@@ -63,15 +63,38 @@ func provideImages(
 		return built, b.Run(ctx, p.Builds, &p.Spec)
 	}
 	if rights.Has(access.Engine) {
-		var adopting sync.WaitGroup
-		defer adopting.Wait()
+		var adopted adoptions
+		defer adopted.wait(s)
 		b.Built = func(ctx context.Context, name, id string) {
-			// An older manager refuses, and keeps the image.
-			adopting.Go(func() { _ = api.AdoptImage(ctx, stackspec.UploadedImage{Name: name, ID: id}) })
+			adopted.add(ctx, api, stackspec.UploadedImage{Name: name, ID: id})
 		}
 		return built, b.Run(ctx, p.Builds, &p.Spec)
 	}
 	return built, buildAndUpload(ctx, s, api, b, p, d.wait.Quiet)
+}
+
+// adoptions hand built images to the manager's garbage collection, while other builds continue.
+type adoptions struct {
+	requests sync.WaitGroup
+	mu       sync.Mutex
+	warnings []string
+}
+
+func (a *adoptions) add(ctx context.Context, api *client.Client, image stackspec.UploadedImage) {
+	a.requests.Go(func() {
+		err := api.AdoptImage(ctx, image)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.warnings = append(a.warnings, fmt.Sprintf("WARNING: image %s will not expire on the manager that built it: %v", image.Name, err))
+	})
+}
+
+func (a *adoptions) wait(s *command.Shell) {
+	a.requests.Wait()
+	s.Warn(a.warnings)
 }
 
 // chooseBases has each build use the newest base images, or at least those of the image that it replaces.
@@ -107,7 +130,10 @@ func buildsInCluster(ctx context.Context, api *client.Client, b build.Builder, s
 	if err != nil || len(builders) > 0 {
 		return true, err
 	}
-	logins, _ := api.ListRegistryLogins(ctx) // only admins of a new cluster get them
+	logins, err := api.ListRegistryLogins(ctx)
+	if err != nil && !errdefs.IsPermissionDenied(err) { // only admins get them
+		return false, err
+	}
 	return slices.ContainsFunc(logins, func(login imagespec.Login) bool {
 		own := b.Credentials[imagespec.ServerAddress(login.Registry)]
 		return login.Covers(stack) && own == registry.AuthConfig{}
@@ -173,42 +199,7 @@ func buildAndUpload(ctx context.Context, s *command.Shell, api *client.Client, b
 		if err == nil {
 			display.Succeeded()
 		}
-		if errdefs.IsPermissionDenied(err) && !client.IsConnectionFailed(err) { // an older manager takes the route for one of its engine
-			err = fmt.Errorf("upgrade all managers and run 'shoal cluster finalize', or name a registry in image: %w", err)
-		}
 		return image, err
 	}
 	return b.Run(ctx, p.Builds, &p.Spec)
-}
-
-// keepBuilt gives the services that use a built image the one that they run. If required,
-// each of them must have one.
-func keepBuilt(ctx context.Context, s *command.Shell, api *client.Client, built map[string]bool, spec *stackspec.Spec, required bool) error {
-	for i := range spec.Services {
-		service := &spec.Services[i]
-		if c := service.TaskTemplate.ContainerSpec; c == nil || !built[c.Image] {
-			continue
-		}
-		if !required {
-			fmt.Fprintf(s.Err, "service %s: image is built at deploy time; the plan assumes it is unchanged\n", service.Name)
-		}
-		running, _, err := api.InspectService(ctx, service.Name, swarm.ServiceInspectOptions{})
-		if err != nil && !errdefs.IsNotFound(err) {
-			return err
-		}
-		if running.Spec.Run == nil || running.Spec.Run.ImageID == "" || running.Spec.TaskTemplate.ContainerSpec == nil {
-			if required {
-				return fmt.Errorf("service %s has no built image to keep: set image to one that you have pushed, or omit --no-build", service.Name)
-			}
-			continue
-		}
-		build.SetImage(service, running.Spec.TaskTemplate.ContainerSpec.Image)
-		build.SetLabels(service, running.Spec.Labels)
-		run := *cmp.Or(service.Run, &runspec.Spec{})
-		run.ImageID, service.Run = running.Spec.Run.ImageID, &run
-		if p := running.Spec.TaskTemplate.Placement; p != nil {
-			keepPlatforms(&service.TaskTemplate, p.Platforms)
-		}
-	}
-	return nil
 }

@@ -2,7 +2,7 @@ package stack
 
 import (
 	"shoal/api/stackspec"
-	"shoal/manager/stack/deploy"
+	"shoal/manager/plan/deploy"
 )
 
 // checkAsManager runs the check with which a manager begins a deploy.

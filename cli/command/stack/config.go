@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"shoal/cli/command"
-	"shoal/cli/compose"
-	"shoal/cli/kube"
+	"shoal/cli/load/compose"
+	"shoal/cli/load/kube"
 )
 
 // unnamedStack is the name under which files are checked if they have none.

@@ -5,18 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/docker/cli/opts"
 
 	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/command/service"
-	"shoal/cli/compose"
 	"shoal/cli/format"
-	"shoal/cli/internal/gitsync/checkout"
+	"shoal/cli/load/checkout"
+	"shoal/cli/load/compose"
 	"shoal/cli/progress"
-	"shoal/internal/apierr"
 )
 
 // CodeChanges is what plan and deploy --plan return when something would be done.
@@ -25,8 +27,6 @@ const CodeChanges = 2
 const (
 	dryRunUsage  = "Print the plan without changing anything"
 	messageUsage = "Message to record in the history"
-
-	secondWriterUsage = "Accept a new service with the image, command and writable volume of one that the files no longer define"
 )
 
 // deployFlags are those of stack deploy.
@@ -38,15 +38,18 @@ type deployFlags struct {
 
 	prune, plan, atomic   bool
 	resetReplicas, dryRun bool
-	allowSecondWriter     bool
 	pull                  bool
 	message               string
-	format                string // of the plan
+	format                string   // of the plan
+	services              []string // the only ones to deploy
 
 	refusesService bool // as the name of a new stack
 
 	source locator // nil unless the spec was read from files
 	commit stackspec.Commit
+
+	stored        *stackspec.StoredInputs // nil if the cluster stores none
+	keepsServices bool                    // --prune=false
 }
 
 // readCommit notes the commit of the files. It runs before images are built, which takes long enough to edit them.
@@ -57,6 +60,10 @@ func (d *deployFlags) readCommit(s *command.Shell, files []string) {
 	commit, warnings := checkout.Commit(files...)
 	d.commit = commit
 	s.Warn(warnings)
+}
+
+func (d *deployFlags) addServiceFlag() {
+	d.Add(opts.NewListOptsRef(&d.services, nil), "list", "service", "Deploy only this service of the compose files, and leave the others as they run")
 }
 
 // locator adds files and lines to a manager's warnings and errors.
@@ -72,8 +79,9 @@ func stackDeploy(s *command.Shell) *command.Command {
 func deployCommand(s *command.Shell, d *deployFlags) *command.Command {
 	d.compose.add(d.Flags)
 	d.images.add(d.Flags)
-	d.Toggle(&d.prune, "prune", "Remove services that are no longer in the compose files")
-	d.Toggle(&d.allowSecondWriter, "allow-second-writer", secondWriterUsage)
+	d.addServiceFlag()
+	d.Toggle(&d.prune, "prune", "Remove all services that the files do not define; with --prune=false, none")
+	d.Find("prune").Def("those that have left the files")
 	d.Toggle(&d.resetReplicas, "reset-replicas", "Apply the replica counts of the compose files to autoscaled services too")
 	d.Toggle(&d.pull, "pull", "Build with the newest versions of the base images")
 	d.Toggle(&d.plan, "plan", "Preview the changes (same as 'shoal stack plan')")
@@ -83,7 +91,7 @@ func deployCommand(s *command.Shell, d *deployFlags) *command.Command {
 	d.Find("atomic").Def("true")
 	d.Toggle(&d.wait.Detach, "detach,d", "Exit immediately instead of waiting for the services to converge")
 	d.Toggle(&d.wait.Quiet, "quiet,q", "Suppress progress output")
-	d.Add(&command.Span{P: &d.wait.Timeout}, "duration", "wait-timeout", "Fail with exit code 124 if the services have not converged after this duration").Def("0 = no timeout")
+	d.Add(&command.Span{P: &d.wait.Timeout}, "duration", "wait-timeout", "Fail with exit code 124 if the services have not converged after this duration").Def("10 minutes without progress")
 	return &command.Command{
 		Name: "deploy", Aliases: []string{"up"}, Operands: "[OPTIONS] [STACK]", Short: "Deploy a new stack or update an existing stack",
 		Long: "Applies compose files, or Kubernetes manifests and directories of them, as one change and waits until all services have converged. Unchanged services are not restarted.\n" +
@@ -102,8 +110,8 @@ func stackPlan(s *command.Shell) *command.Command {
 	d := &deployFlags{Flags: &command.Flags{}, plan: true}
 	d.compose.add(d.Flags)
 	d.images.add(d.Flags)
-	d.Toggle(&d.prune, "prune", "Include the removal of services that are no longer in the compose files")
-	d.Toggle(&d.allowSecondWriter, "allow-second-writer", secondWriterUsage)
+	d.addServiceFlag()
+	d.Toggle(&d.prune, "prune", "Include the removal of all services that the files do not define; with --prune=false, of none")
 	d.Toggle(&d.resetReplicas, "reset-replicas", "Include resetting the replica counts of autoscaled services")
 	d.Add((*command.TemplateValue)(&d.format), "string", "format", "Print with TEMPLATE (Go template) or \"json\"")
 	return &command.Command{
@@ -120,12 +128,21 @@ func stackPlan(s *command.Shell) *command.Command {
 
 func runStackDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name string) error {
 	d.plan = d.plan || d.dryRun
+	if d.prune && len(d.services) > 0 {
+		return errors.New("--prune would remove the services that --service leaves out: pass only one of them")
+	}
+	d.keepsServices = d.Changed("prune") && !d.prune || len(d.services) > 0
 	spec, err := readStack(ctx, s, d, name)
 	if err != nil {
 		return err
 	}
 	if project, ok := d.source.(*compose.Project); ok {
 		name = project.Name
+		if d.plan && !d.compose.noBuild { // a deploy finds out when it builds
+			if err := project.CheckBuilds(); err != nil {
+				return err
+			}
+		}
 	}
 	api, err := s.Connect()
 	if err != nil {
@@ -136,8 +153,13 @@ func runStackDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name 
 
 // deployStack has the managers make the stack what spec says, or show the plan.
 func deployStack(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, spec stackspec.Spec) error {
+	return runDeploy(ctx, s, api, d, name, d.request(s, spec))
+}
+
+// runDeploy sends a request, and shows its plan or waits for its result.
+func runDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, request stackspec.Deploy) error {
 	began := time.Now()
-	plan, err := postDeploy(ctx, s, api, d, name, spec)
+	plan, err := postDeploy(ctx, s, api, d, name, request)
 	if err != nil {
 		return err
 	}
@@ -151,7 +173,11 @@ func deployStack(ctx context.Context, s *command.Shell, api *client.Client, d *d
 	if plan.Changed && !format.Touches(plan) {
 		fmt.Fprintf(s.Out, "stack %s: no changes; revision history is now enabled\n", name)
 	}
-	return finish(ctx, s, api, d.wait, name, plan, began)
+	return finish(ctx, s, api, d.wait, name, &result{Plan: plan, mayHavePorts: slices.ContainsFunc(request.Spec.Services, publishes)}, began)
+}
+
+func publishes(s stackspec.Service) bool {
+	return s.EndpointSpec != nil && len(s.EndpointSpec.Ports) > 0
 }
 
 // resend repeats a write while the cluster changes its leader. A manager must have responded before, or a wrong address is retried too.
@@ -159,33 +185,18 @@ func resend(ctx context.Context, write func(context.Context) (stackspec.Plan, er
 	return client.RetryOutage(ctx, progress.PollPatience, write)
 }
 
-func postDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, spec stackspec.Spec) (plan stackspec.Plan, err error) {
+func (d *deployFlags) request(s *command.Shell, spec stackspec.Spec) stackspec.Deploy {
 	request := stackspec.Deploy{Spec: spec, Plan: d.plan, Prune: d.prune, ResetReplicas: d.resetReplicas, Atomic: d.atomic, Timeout: d.wait.Timeout}
 	request.Message = d.message
 	request.Commit = d.commit
-	request.AllowSecondWriter = d.allowSecondWriter
+	d.addInputs(&request)
+	request.ProjectPaths = projectPaths(s, d)
+	return request
+}
+
+func postDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, request stackspec.Deploy) (plan stackspec.Plan, err error) {
 	send := func(ctx context.Context) (stackspec.Plan, error) { return api.DeployStack(ctx, name, request) }
 	plan, err = resend(ctx, send)
-	// An older manager names one unknown field at a time; services come first.
-	if apierr.UnknownField(err) == "Binds" {
-		var warnings []string
-		request.Spec, warnings = request.Spec.PlainBinds()
-		s.Warn(warnings)
-		plan, err = resend(ctx, send)
-	}
-	if apierr.UnknownField(err) == "ExternalVolumes" { // a manager that does not track volumes cannot check them
-		request.Spec.ExternalVolumes = nil
-		plan, err = resend(ctx, send)
-	}
-	if apierr.UnknownField(err) == "AllowSecondWriter" { // such a manager always allows it
-		request.AllowSecondWriter = false
-		plan, err = resend(ctx, send)
-	}
-	if apierr.UnknownField(err) == "Commit" { // such a manager records none
-		request.Commit = stackspec.Commit{}
-		plan, err = resend(ctx, send)
-	}
-	err = withUpgradeAdvice(err)
 	if ctx.Err() != nil && !d.plan {
 		fmt.Fprintf(s.Err, "Interrupted before the manager responded. Run 'shoal stack history %s' to check whether the stack was deployed.\n", name)
 	}
@@ -197,31 +208,6 @@ func postDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *de
 	}
 	s.Warn(plan.Warnings)
 	return plan, err
-}
-
-// Located adds the places in the user's files to a manager's error. Both may be nil.
-//
-// Deprecated: use the LocateError method of the loaded files.
-func Located(err error, locate func(message string) string) error {
-	if err == nil || locate == nil {
-		return err
-	}
-	return apierr.Reword(err, locate(err.Error()))
-}
-
-// withUpgradeAdvice explains an older manager's rejection of an unknown field. The request
-// is encoded from typed values, so such a field is never a spelling mistake.
-func withUpgradeAdvice(err error) error {
-	const advice = "upgrade all managers and run 'shoal cluster finalize'"
-	switch apierr.UnknownField(err) {
-	case "":
-		return err
-	case "Claims":
-		return errors.New("the cluster does not support volume claims yet: " + advice + ", or remove x-claim")
-	case "Autoscale", "ResetReplicas":
-		return errors.New("the cluster does not support autoscaling yet: " + advice + ", or remove x-autoscale and --reset-replicas")
-	}
-	return fmt.Errorf("the stack uses a feature that the cluster lacks: %s: %w", advice, err)
 }
 
 func showPlan(ctx context.Context, s *command.Shell, plan stackspec.Plan, form string) error {

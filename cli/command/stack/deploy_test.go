@@ -1,12 +1,9 @@
 package stack
 
 import (
-	"errors"
-	"strings"
 	"testing"
 
 	"shoal/api/stackspec"
-	"shoal/internal/apierr"
 )
 
 func TestUnchangedDeployWaitsOnlyForScaling(t *testing.T) {
@@ -27,22 +24,18 @@ func TestUnchangedDeployWaitsOnlyForScaling(t *testing.T) {
 	}
 }
 
-func TestUnknownFieldsGetUpgradeAdvice(t *testing.T) {
-	for field, want := range map[string]string{
-		"MainName":      `unknown field "MainName"`,
-		"AddedLater":    `unknown field "AddedLater"`,
-		"Claims":        "remove x-claim",
-		"Autoscale":     "remove x-autoscale",
-		"ResetReplicas": "--reset-replicas",
+func TestRemovalStateDecidesWhatIsBlocked(t *testing.T) {
+	for name, c := range map[string]struct {
+		stack stackspec.Stack
+		want  bool
+	}{
+		"blocked":               {stackspec.Stack{Removal: stackspec.RemovalBlocked}, true},
+		"another message":       {stackspec.Stack{Removal: stackspec.RemovalProgressing, Message: "stopping tasks"}, false},
+		"blocked, by 1.2.0":     {stackspec.Stack{Message: "network a is still used"}, true},
+		"progressing, by 1.2.0": {stackspec.Stack{}, false},
 	} {
-		got := withUpgradeAdvice(apierr.Invalid("invalid JSON: json: unknown field %q", field)).Error()
-		if !strings.Contains(got, "shoal cluster finalize") || !strings.Contains(got, want) {
-			t.Errorf("%s: error %q, want the upgrade advice and %q", field, got, want)
-		}
-	}
-	for _, err := range []error{nil, apierr.Invalid("invalid port"), errors.New(`json: unknown field "Local"`)} {
-		if got := withUpgradeAdvice(err); !errors.Is(got, err) || got != nil && got.Error() != err.Error() {
-			t.Errorf("error %v became %v", err, got)
+		if got := isBlocked(c.stack); got != c.want {
+			t.Errorf("%s: got %t", name, got)
 		}
 	}
 }

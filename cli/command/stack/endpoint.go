@@ -3,6 +3,7 @@ package stack
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -14,11 +15,11 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	shoalapi "shoal/api"
-	"shoal/api/assignment"
 	"shoal/api/client"
 	"shoal/api/runspec"
 	"shoal/cli/command"
-	"shoal/cli/internal/outside"
+	"shoal/cli/workflow/outside"
+	"shoal/core/assignment"
 )
 
 // endpoint is where a published port can be reached.
@@ -34,10 +35,6 @@ type endpoint struct {
 
 // describe returns a sentence such as "web is reachable at 192.0.2.1:80/tcp".
 func (e endpoint) describe(state string) string {
-	if e.conflicts != "" {
-		return fmt.Sprintf("%s is not reachable at port %d/%s of %s, where another program uses that port: stop that program, or publish another port",
-			e.Service, e.Port, e.Protocol, e.conflicts)
-	}
 	line := fmt.Sprintf("%s is %s at %s/%s", e.Service, state, net.JoinHostPort(e.Host, fmt.Sprint(e.Port)), e.Protocol)
 	if e.AllNodes {
 		line += ", and at this port of every node"
@@ -48,7 +45,7 @@ func (e endpoint) describe(state string) string {
 // describeFromOutside connects to the port, at the public address of its node if there is one.
 func (e endpoint) describeFromOutside(ctx context.Context, nodes []shoalapi.Node, connects func(context.Context, netip.AddrPort) bool) string {
 	i := slices.IndexFunc(nodes, func(n shoalapi.Node) bool { return n.Status.Addr == e.Host })
-	isTestable := i >= 0 && e.Protocol == swarm.PortConfigProtocolTCP && e.conflicts == ""
+	isTestable := i >= 0 && e.Protocol == swarm.PortConfigProtocolTCP
 	if !isTestable {
 		return e.describe("published")
 	}
@@ -59,6 +56,19 @@ func (e endpoint) describeFromOutside(ctx context.Context, nodes []shoalapi.Node
 		}
 	}
 	return e.describe("published") + ", but this computer cannot connect to it"
+}
+
+// checkConflicts fails if a published port does not lead to its service on some node.
+func checkConflicts(all []endpoint) error {
+	var faults []error
+	for _, e := range all {
+		if e.conflicts != "" && len(faults) < maxLines {
+			faults = append(faults, fmt.Errorf(
+				"%s is not reachable at port %d/%s of %s, where another program uses that port: stop that program, or publish another port",
+				e.Service, e.Port, e.Protocol, e.conflicts))
+		}
+	}
+	return errors.Join(faults...)
 }
 
 func printEndpoints(ctx context.Context, s *command.Shell, api *client.Client, stack string, all []endpoint) {
@@ -101,6 +111,7 @@ func endpoints(ctx context.Context, api *client.Client, stack string) (found []e
 		return nil, err
 	}
 	addrs, anyNode := readyAddrs(nodes)
+	conflicts := portConflicts(nodes)
 	names := map[string]string{}
 	for _, s := range services {
 		names[s.ID] = s.Spec.Name
@@ -108,7 +119,7 @@ func endpoints(ctx context.Context, api *client.Client, stack string) (found []e
 			if p.PublishMode != swarm.PortConfigPublishModeHost {
 				found = append(found, endpoint{
 					Service: s.Spec.Name, Host: anyNode, Port: p.PublishedPort, TargetPort: p.TargetPort, Protocol: p.Protocol,
-					AllNodes: true, conflicts: nodesWithConflict(nodes, p),
+					AllNodes: true, conflicts: nodeNames(conflicts.Nodes(p)),
 				})
 			}
 		}
@@ -128,17 +139,16 @@ func endpoints(ctx context.Context, api *client.Client, stack string) (found []e
 	return slices.Compact(found), nil
 }
 
-// nodesWithConflict names the ready nodes that leave a port of the routing mesh to a program on their host.
-func nodesWithConflict(nodes []swarm.Node, p swarm.PortConfig) string {
-	port := fmt.Sprintf("%s/%d", p.Protocol, p.PublishedPort)
-	var names []string
+func portConflicts(nodes []swarm.Node) assignment.PortConflicts {
+	conflicts := assignment.PortConflicts{}
 	for _, n := range nodes {
-		conflicts := strings.Split(n.Description.Engine.Labels[assignment.PortConflictsLabel], ",")
-		if n.Status.State == swarm.NodeStateReady && slices.Contains(conflicts, port) {
-			names = append(names, n.Description.Hostname)
-		}
+		conflicts.Add(n.Description.Hostname, &n.Description, n.Status.State)
 	}
-	slices.Sort(names)
+	return conflicts
+}
+
+// nodeNames counts the nodes if they are too many to name.
+func nodeNames(names []string) string {
 	if len(names) > maxLines {
 		return fmt.Sprintf("%d nodes", len(names))
 	}

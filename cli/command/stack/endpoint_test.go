@@ -9,7 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 func TestPortIsReachableOnlyAfterAConnection(t *testing.T) {
@@ -44,10 +44,10 @@ func TestPortOfAnotherProgramIsNotReachable(t *testing.T) {
 		node("h3", swarm.NodeStateDown, "tcp/9443"),
 	}
 	e := endpoint{Service: "web", Host: "192.0.2.1", Port: 9443, Protocol: "tcp"}
-	e.conflicts = nodesWithConflict(nodes, swarm.PortConfig{PublishedPort: e.Port, Protocol: e.Protocol})
-	otherProgram := func(context.Context, netip.AddrPort) bool { return true }
-	got := e.describeFromOutside(t.Context(), []api.Node{{Node: nodes[0]}}, otherProgram)
-	if want := "web is not reachable at port 9443/tcp of h1, where"; !strings.HasPrefix(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	e.conflicts = nodeNames(portConflicts(nodes).Nodes(swarm.PortConfig{PublishedPort: e.Port, Protocol: e.Protocol}))
+	free := endpoint{Service: "api", Host: "192.0.2.1", Port: 8080, Protocol: "tcp"}
+	err := checkConflicts([]endpoint{free, e})
+	if want := "web is not reachable at port 9443/tcp of h1, where"; err == nil || !strings.HasPrefix(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }

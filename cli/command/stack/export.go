@@ -70,7 +70,7 @@ func stackExport(s *command.Shell) *command.Command {
 // writeWithClaims prints a compose file with the stack's current claims.
 func writeWithClaims(ctx context.Context, s *command.Shell, api *client.Client, name string, spec stackspec.Spec) error {
 	claims, err := api.ListClaims(ctx)
-	if err != nil && !errdefs.IsNotFound(err) { // Docker Swarm and older managers have no such route
+	if err != nil && !errdefs.IsNotFound(err) { // Docker Swarm has no such route
 		return err
 	}
 	spec.Claims = nil

@@ -1,7 +1,9 @@
 package stack
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -12,38 +14,43 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/cli/opts"
 
-	"shoal/api/access"
 	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/command/service"
-	"shoal/cli/compose"
+	"shoal/cli/connect/remote"
 	"shoal/cli/format"
-	"shoal/cli/internal/remote"
-	"shoal/cli/kube"
-	"shoal/internal/pin"
+	"shoal/cli/load/compose"
+	"shoal/cli/load/kube"
+	"shoal/cli/workflow/prepare"
+	"shoal/internal/docker/pin"
 )
 
 // composeFlags say which compose files are meant, and how they are read.
 type composeFlags struct {
 	files, envFiles, profiles, ignoreKinds []string
-	noBuild                                bool
+	noBuild, trustsCheckout                bool
 	ageKey                                 *AgeKey
 }
 
 func (c *composeFlags) add(f *command.Flags) {
 	c.addFiles(f)
 	c.ageKey = AddAgeKeyFlag(f)
+	c.addTrust(f)
 	f.Toggle(&c.noBuild, "no-build", "Do not build images: use each service's image, or keep the current one if it names none")
+}
+
+func (c *composeFlags) addTrust(f *command.Flags) {
+	f.Toggle(&c.trustsCheckout, "trust-checkout", "Accept other values from env files and secret files that this checkout has not deployed before")
 }
 
 func (c *composeFlags) addFiles(f *command.Flags) {
 	files := opts.NewListOptsRef(&c.files, nil)
 	f.Add(files, "list", "compose-file,c", `Path to a compose file or Kubernetes manifests, or "-" for standard input; later compose files override earlier ones`).
-		Def("COMPOSE_FILE, or compose.yaml in this or a parent directory")
+		Def("COMPOSE_FILE, those of the last deploy, or compose.yaml in this or a parent directory")
 	f.Add(files, "list", "file,f", "Alias for --compose-file")
-	f.Add(opts.NewListOptsRef(&c.envFiles, nil), "list", "env-file", "File of variables for interpolation").Def(".env next to the first compose file")
-	f.Add(opts.NewListOptsRef(&c.profiles, nil), "list", "profile", "Enable a profile")
+	f.Add(opts.NewListOptsRef(&c.envFiles, nil), "list", "env-file", "File of variables for interpolation").Def("those of the last deploy, or .env next to the first compose file")
+	f.Add(opts.NewListOptsRef(&c.profiles, nil), "list", "profile", "Enable a profile").Def("those of the last deploy")
 	AddIgnoreKindFlag(f, &c.ignoreKinds)
 }
 
@@ -52,7 +59,7 @@ func (c *composeFlags) options(stdin io.Reader, stack string) compose.Options {
 	for _, f := range c.files {
 		files = append(files, strings.Split(f, ",")...) // as docker takes them
 	}
-	return compose.Options{Files: files, Stdin: stdin, Stack: stack, Env: os.Environ(), EnvFiles: c.envFiles, Profiles: c.profiles}
+	return compose.Options{Files: files, Stdin: stdin, Stack: stack, Env: os.Environ(), EnvFiles: c.envFiles, Profiles: c.profiles, TrustsCheckout: c.trustsCheckout}
 }
 
 // readStack is what the files describe. Images are built on the way, unless it
@@ -63,6 +70,9 @@ func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name strin
 	if err != nil {
 		return nil, err
 	}
+	if in.Manifests != nil && len(d.services) > 0 {
+		return nil, errors.New("--service is for compose files: pass only the manifest of that workload with -c")
+	}
 	if in.Manifests != nil {
 		return readManifests(ctx, s, d, name, in.Manifests)
 	}
@@ -70,42 +80,41 @@ func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name strin
 	if options.Decrypt, err = d.compose.ageKey.Decrypter(s); err != nil {
 		return nil, err
 	}
-	p, err := compose.Load(ctx, options)
+	p, err := loadProject(ctx, s, d, options)
 	if err != nil {
 		return nil, err
-	}
-	if err := s.UseFileContext(p.Context); err != nil {
-		return nil, err
-	}
-	if len(p.Builds) > 0 && !d.plan && !d.compose.noBuild {
-		s.PreferBuilder(p.Name)
 	}
 	api, err := s.Connect()
 	if err != nil {
 		return nil, err
-	}
-	if !d.plan {
-		s.AnnounceCluster()
 	}
 	if d.refusesService && name != "" {
 		if err := checkNotAService(ctx, api, p); err != nil {
 			return nil, err
 		}
 	}
+	if len(d.services) > 0 {
+		if err := p.Select(d.services, cmp.Or(d.stored, &stackspec.StoredInputs{}).Inputs); err != nil {
+			return nil, err
+		}
+	}
 	if !d.wait.Quiet {
 		printFiles(s.Err, p.Inputs())
 	}
+	d.readCommit(s, p.Files())
+	return completeProject(ctx, s, api, d, p)
+}
+
+// completeProject gives the services of a project their images.
+func completeProject(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, p *compose.Project) (*stackspec.Spec, error) {
+	for _, note := range p.Notes {
+		fmt.Fprintln(s.Err, note)
+	}
 	s.Warn(p.Warnings)
 	d.source = p
-	d.readCommit(s, p.Files())
-	rights, err := rightsFor(ctx, api, p)
+	rights, err := prepare.ApplyRights(ctx, api, p.Name, &p.Spec, len(p.Builds) > 0)
 	if err != nil {
 		return nil, err
-	}
-	if !rights.Has(access.HostBinds) {
-		for _, m := range p.ShippedMounts() {
-			m.Source = stackspec.ShippedSource
-		}
 	}
 	built, err := provideImages(ctx, s, api, d, p, rights)
 	if remote.IsLoginFailure(err) {
@@ -115,11 +124,16 @@ func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name strin
 		return nil, err
 	}
 	s.RecordBuilder()
-	return &p.Spec, resolveImages(ctx, s, api, &d.images, p.Name, &p.Spec, built)
+	running, err := d.running(ctx, api, p.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &p.Spec, resolveAgainst(ctx, s, api, &d.images, p.Name, &p.Spec, built, running, nil)
 }
 
 const serviceAsStack = `%[1]s is a service of the compose file, but 'shoal up' takes the name of a stack, and deployed nothing
   Deploy the file; unchanged services keep running:  shoal up STACK
+  Deploy only this service:                          shoal up --service %[1]s STACK
   Create a stack with this name:                     shoal deploy %[1]s`
 
 // checkNotAService refuses a new stack that is named like one of its services, which would be a second copy of all of them.
@@ -135,19 +149,6 @@ func checkNotAService(ctx context.Context, api *client.Client, p *compose.Projec
 	return err
 }
 
-// rightsFor returns the caller's rights if they affect how a project is deployed, and otherwise an admin's.
-func rightsFor(ctx context.Context, api *client.Client, p *compose.Project) (access.Rights, error) {
-	admin := access.Rights{Role: access.Admin}
-	if len(p.Builds) == 0 && len(p.ShippedMounts()) == 0 {
-		return admin, nil
-	}
-	caller, err := api.Whoami(ctx)
-	if errdefs.IsNotFound(err) { // a manager without roles
-		return admin, nil
-	}
-	return caller.For(p.Name), err
-}
-
 // diffFiles shows what the files say in another way than what runs.
 func diffFiles(ctx context.Context, s *command.Shell, c *composeFlags, name string) error {
 	d := &deployFlags{compose: *c, plan: true, prune: true}
@@ -160,7 +161,7 @@ func diffFiles(ctx context.Context, s *command.Shell, c *composeFlags, name stri
 	if err != nil {
 		return err
 	}
-	plan, err := postDeploy(ctx, s, api, d, name, *spec)
+	plan, err := postDeploy(ctx, s, api, d, name, d.request(s, *spec))
 	if err != nil {
 		return err
 	}

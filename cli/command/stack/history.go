@@ -8,10 +8,10 @@ import (
 
 	"shoal/api/timeline"
 	"shoal/cli/command"
+	"shoal/cli/figures"
 	"shoal/cli/format"
-	"shoal/cli/internal/figures"
-	"shoal/cli/internal/project"
-	"shoal/internal/timeutil"
+	"shoal/cli/project"
+	"shoal/internal/text/timeutil"
 )
 
 // historyFlags are those of shoal history.

@@ -12,61 +12,13 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
-	docker "github.com/docker/docker/client"
 
 	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
-	"shoal/internal/httperr"
-	"shoal/internal/pin"
+	"shoal/internal/docker/pin"
+	"shoal/internal/net/httperr"
 )
-
-// A service keeps the digest that it runs as long as nobody says otherwise.
-func TestResolveImage(t *testing.T) {
-	const fakeDigest = "sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
-	const old = "sha256:bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
-	for _, tt := range []struct {
-		when, running, asked string
-		silent               bool // the registry
-		want, warning        string
-	}{
-		{when: "always", running: "nginx:1@" + old, asked: "nginx:1", want: "nginx:1@" + fakeDigest},
-		{when: "always", asked: "nginx", want: "nginx:latest@" + fakeDigest},
-		{when: "always", running: "nginx:1@" + old, asked: "nginx:1", silent: true, want: "nginx:1@" + old, warning: "service shop_web keeps its current image"},
-		{when: "always", running: "nginx:1", asked: "nginx:1", silent: true, want: "nginx:1"},
-		{when: "always", running: "nginx:1@" + old, asked: "nginx:2", silent: true, want: "nginx:2", warning: "image nginx:2 could not be accessed"},
-		{when: "changed", running: "nginx:1@" + old, asked: "nginx:1", want: "nginx:1@" + old},
-		{when: "changed", running: "nginx:2@" + old, asked: "nginx:1", want: "nginx:1@" + fakeDigest},
-		{when: "never", running: "nginx:latest@" + old, asked: "nginx", want: "nginx:latest@" + old},
-		{when: "never", running: "nginx:1@" + old, asked: "nginx:2", want: "nginx:2"},
-	} {
-		daemon := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			if tt.silent {
-				http.Error(w, "no route to host", http.StatusBadRequest)
-				return
-			}
-			fmt.Fprintf(w, `{"Descriptor":{"digest":%q}}`, fakeDigest)
-		}))
-		api, err := docker.NewClientWithOpts(docker.WithHost("tcp://" + daemon.Listener.Addr().String()))
-		if err != nil {
-			t.Fatal(err)
-		}
-		asked := stackspec.Service{}
-		asked.Name, asked.TaskTemplate.ContainerSpec = "shop_web", &swarm.ContainerSpec{Image: tt.asked}
-		var running swarm.ServiceSpec
-		if tt.running != "" {
-			running.TaskTemplate.ContainerSpec = &swarm.ContainerSpec{Image: tt.running}
-		}
-		warning, err := resolveImage(t.Context(), &client.Client{Client: api}, tt.when, &asked, running)
-		if err != nil {
-			t.Errorf("%+v: %v", tt, err)
-		}
-		if got := asked.TaskTemplate.ContainerSpec.Image; got != tt.want || (warning == "") != (tt.warning == "") || !strings.Contains(warning, tt.warning) {
-			t.Errorf("%+v: got %s, warning %q", tt, got, warning)
-		}
-		daemon.Close()
-	}
-}
 
 // resolveAll resolves two services with the image web:1 against a daemon whose lookups fail, and returns the warnings.
 func resolveAll(t *testing.T, when, running string, errLookup error) (string, error) {
@@ -98,7 +50,7 @@ func resolveAll(t *testing.T, when, running string, errLookup error) (string, er
 	return warnings.String(), err
 }
 
-func TestOnlyARefusedLoginFailsADeploy(t *testing.T) {
+func TestATagThatCannotBeCheckedFailsADeploy(t *testing.T) {
 	pinned := "web:1@sha256:" + strings.Repeat("b", 64)
 	denied := errdefs.ErrUnauthenticated.WithMessage("unauthorized: authentication required")
 	refused := pin.MarkRefusedLogin(denied)
@@ -108,9 +60,9 @@ func TestOnlyARefusedLoginFailsADeploy(t *testing.T) {
 		fails         bool
 	}{
 		"refused login":                {"always", pinned, refused, true},
-		"no login":                     {"always", pinned, denied, false},
-		"rate limit":                   {"always", pinned, pin.MarkRefusedLogin(errors.New("toomanyrequests: access denied")), false},
-		"outage":                       {"always", pinned, pin.MarkRefusedLogin(errors.New("no route to host")), false},
+		"no login":                     {"always", pinned, denied, true},
+		"rate limit":                   {"always", pinned, pin.MarkRefusedLogin(errors.New("toomanyrequests: access denied")), true},
+		"outage":                       {"always", pinned, pin.MarkRefusedLogin(errors.New("no route to host")), true},
 		"no lookup":                    {"changed", pinned, refused, false},
 		"image that is in no registry": {"always", "web:1", refused, false},
 	} {

@@ -15,8 +15,8 @@ import (
 
 	"shoal/api/client"
 	"shoal/api/stackspec"
-	"shoal/cli/adopt"
 	"shoal/cli/command"
+	"shoal/cli/workflow/adopt"
 )
 
 func stackImport(s *command.Shell) *command.Command {

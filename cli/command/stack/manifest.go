@@ -10,7 +10,7 @@ import (
 	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
-	"shoal/cli/kube"
+	"shoal/cli/load/kube"
 )
 
 // AddIgnoreKindFlag adds the flag that overrides the refusal of Kubernetes objects.
@@ -55,6 +55,9 @@ func readManifests(ctx context.Context, s *command.Shell, d *deployFlags, name s
 	}
 	api, err := s.Connect()
 	if err != nil {
+		return nil, err
+	}
+	if err := d.readStored(ctx, api, name); err != nil {
 		return nil, err
 	}
 	result, err := kube.Translate(name, files, kube.Options{IgnoreKinds: d.compose.ignoreKinds, Cluster: func() (*kube.Cluster, error) {

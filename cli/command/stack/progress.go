@@ -16,13 +16,13 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/api/client"
-	"shoal/api/converge"
 	"shoal/api/rollout"
-	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/progress"
+	"shoal/core/converge"
+	"shoal/core/specdiff"
 )
 
 // stackSight is what was seen of a stack at one moment.
@@ -72,6 +72,9 @@ func (p *stackProgress) step(s stackSight, now time.Time) progress.Outcome {
 	}
 	if p.settled.IsZero() {
 		p.restartTimeout(s.stack.Services, now)
+	}
+	if slices.ContainsFunc(s.stack.Services, func(s stackspec.Progress) bool { return s.WaitsForData }) {
+		p.restarted = now
 	}
 	switch {
 	case s.stack.Revision > p.revision && (p.asked || p.settled.IsZero() || s.stack.Phase == stackspec.Deployed):

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"shoal/api/appspec"
-	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/core/specdiff"
 )
 
 // ImageFlags are the image flags of stack deploy, for commands that deploy a release.

@@ -166,13 +166,8 @@ func printRemoved(s *command.Shell, verb string, had stackspec.Stack, volumes []
 // listVolumes returns stackErr, that of the stack's inspection, unless the stack has left volumes.
 func listVolumes(ctx context.Context, api *client.Client, name string, stackErr error) ([]stackspec.Volume, error) {
 	volumes, err := api.StackVolumes(ctx, name)
-	isUnknownRoute := errdefs.IsNotFound(err) || errdefs.IsPermissionDenied(err)
-	switch {
-	case len(volumes) == 0 && stackErr != nil:
+	if err == nil && len(volumes) == 0 {
 		return nil, stackErr
-	case isUnknownRoute:
-		return nil, errors.New("the cluster does not support --volumes yet: upgrade all managers and run 'shoal cluster finalize', " +
-			"or omit it and use 'shoal volume rm'")
 	}
 	return volumes, err
 }
@@ -192,8 +187,7 @@ func (r *removal) wait(ctx context.Context, s *command.Shell, api *client.Client
 		if now.Phase != stackspec.Removing {
 			return progress.Outcome{Frame: f, Err: fmt.Errorf("stack %s was redeployed during removal", name)}, nil
 		}
-		isBlocked := now.Message != "" // a removal has no other message
-		if isBlocked && yields {
+		if isBlocked(now) && yields {
 			return progress.Outcome{Frame: f, Err: errBlocked}, nil
 		}
 		return progress.Outcome{Frame: f}, nil
@@ -211,6 +205,13 @@ func (r *removal) wait(ctx context.Context, s *command.Shell, api *client.Client
 		s.WarnOfTrashedDisks(ctx, api, volume.Name)
 	}
 	return err
+}
+
+func isBlocked(removing stackspec.Stack) bool {
+	if removing.Removal == "" { // a leader of 1.2.0 gives a removal a message only then
+		return removing.Message != ""
+	}
+	return removing.Removal == stackspec.RemovalBlocked
 }
 
 func warnOfRelease(ctx context.Context, s *command.Shell, api *client.Client, name string) {

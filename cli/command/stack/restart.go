@@ -7,10 +7,10 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
-	"shoal/api/converge"
 	"shoal/cli/command"
 	"shoal/cli/command/service"
 	"shoal/cli/progress"
+	"shoal/core/converge"
 )
 
 func stackRestart(s *command.Shell) *command.Command {

@@ -9,8 +9,6 @@ import (
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/cli/internal/resize"
-	"shoal/cli/internal/served"
 	"shoal/cli/progress"
 )
 
@@ -23,13 +21,20 @@ type result struct {
 	Converged bool   // false with --detach
 	Error     string `json:",omitempty"`
 	Endpoints []endpoint
+
+	mayHavePorts bool // they are checked even if nothing is shown
 }
 
-// finish waits for an accepted plan, and reports the result.
-func finish(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string, plan stackspec.Plan, began time.Time) error {
-	r := &result{Plan: plan, Endpoints: []endpoint{}}
+// finish waits for the accepted plan of r, and reports the result.
+func finish(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string, r *result, began time.Time) (err error) {
+	plan := r.Plan
+	r.Endpoints = []endpoint{}
 	s.Report(r)
-	var err error
+	defer func() {
+		if err != nil {
+			r.Error = err.Error()
+		}
+	}()
 	if plan.Changed {
 		format.WriteDone(s.Out, plan)
 		if !w.Quiet {
@@ -40,28 +45,33 @@ func finish(ctx context.Context, s *command.Shell, api *client.Client, w progres
 		err = unchanged(ctx, s, api, w, name)
 	}
 	if err == nil && !w.Detach {
-		err = resize.AwaitPlan(ctx, s, api, plan, w.Timeout)
+		err = progress.AwaitResizes(ctx, s, api, plan, w.Timeout)
 	}
 	if err != nil {
-		r.Error = err.Error()
 		return err
 	}
 	r.Converged = !w.Detach
 	if w.Detach {
 		return nil
 	}
-	routed, warnings := served.Check(ctx, api, name)
+	routed, warnings := progress.CheckServed(ctx, api, name)
 	s.Warn(warnings)
-	if !s.Structured() && (w.Quiet || !plan.Changed) {
+	isShown := s.Structured() || !w.Quiet && plan.Changed
+	if !isShown && !r.mayHavePorts {
 		return nil
 	}
 	found, err := endpoints(ctx, api, name)
 	if err != nil {
-		fmt.Fprintf(s.Err, "cannot list the published ports: %v\n", err)
+		return fmt.Errorf(`the services have converged, but their published ports could not be checked: %w; see "shoal status %s"`, err, name)
 	}
 	r.Endpoints = append(r.Endpoints, found...)
-	printEndpoints(ctx, s, api, name, found)
-	if err == nil && !s.Structured() {
+	if err := checkConflicts(found); err != nil {
+		return err
+	}
+	if isShown {
+		printEndpoints(ctx, s, api, name, found)
+	}
+	if isShown && !s.Structured() {
 		printRoutes(ctx, s, api, routed)
 	}
 	return nil

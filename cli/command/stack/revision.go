@@ -12,12 +12,12 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/client"
-	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/command/service"
 	"shoal/cli/format"
-	"shoal/cli/internal/restorable"
+	"shoal/cli/progress"
+	"shoal/core/specdiff"
 )
 
 func stackRevisions(ctx context.Context, api *client.Client, name string) (all []stackspec.Revision, err error) {
@@ -43,10 +43,10 @@ func stackHistory(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			var missing restorable.Missing
+			var missing progress.MissingImages
 			if !l.Quiet && slices.ContainsFunc(all, hasBuiltImage) {
 				images, err := api.ListMissingStackImages(ctx, args[0])
-				missing = restorable.Collect(s, images, err)
+				missing = progress.CollectMissingImages(s, images, err)
 			}
 			defer missing.Explain(s)
 			rows := format.StackRevisionRows(all, time.Now())
@@ -61,7 +61,7 @@ func stackHistory(s *command.Shell) *command.Command {
 }
 
 func hasBuiltImage(r stackspec.Revision) bool {
-	return slices.ContainsFunc(r.Spec.Services, func(s stackspec.Service) bool { return restorable.IsBuilt(s.Run) })
+	return slices.ContainsFunc(r.Spec.Services, func(s stackspec.Service) bool { return progress.IsBuilt(s.Run) })
 }
 
 // historyEntry is a revision for --output. It has no spec, whose variables may be passwords.
@@ -73,7 +73,7 @@ type historyEntry struct {
 	MissingImages []string `json:",omitempty"`
 }
 
-func historyEntries(all []stackspec.Revision, missing restorable.Missing) (entries []historyEntry) {
+func historyEntries(all []stackspec.Revision, missing progress.MissingImages) (entries []historyEntry) {
 	for i, r := range all {
 		entries = append(entries, historyEntry{Revision: r, NewImages: append([]string{}, specdiff.NewImages(all, i)...), MissingImages: missing[r.Number]})
 	}

@@ -3,13 +3,16 @@ package stack
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/command/service"
+	"shoal/cli/load/compose"
 	"shoal/cli/progress"
+	"shoal/cli/project"
 )
 
 func stackRollback(s *command.Shell) *command.Command {
@@ -17,19 +20,29 @@ func stackRollback(s *command.Shell) *command.Command {
 	w, f := progress.WaitFlags{Rollback: true}, &command.Flags{}
 	f.Add((*command.Count)(&o.To), "uint", "to", `Revision to roll back to (see "shoal stack history")`).Def("the one marked as previous")
 	f.Toggle(&o.RerunJobs, "rerun-jobs", "Run jobs again, although they had completed for that revision")
+	f.Toggle(&o.WithData, "with-data", "Also restore the data of that revision from snapshots; later writes go to the trash")
 	f.Toggle(&o.Plan, "dry-run", dryRunUsage)
 	f.Text(&o.Message, "message,m", messageUsage)
 	w.Add(f)
 	return &command.Command{
-		Name: "rollback", Operands: "[OPTIONS] STACK", Short: "Roll back a stack to an earlier revision",
+		Name: "rollback", Operands: "[OPTIONS] [STACK]", Short: "Roll back a stack to an earlier revision",
 		Long: "Restores the services, networks, secrets and configs of the last revision that worked and differs from the current one.\n" +
-			"Jobs such as migrations do not run again. Waits until the services have converged, unless --detach is given." + service.ExitCodes,
-		Flags: f, Min: 1, Max: 1, Completes: "stack", Reports: true,
+			"Jobs such as migrations do not run again. Waits until the services have converged, unless --detach is given.\n" +
+			"STACK defaults to the one that 'shoal deploy' would deploy here.\n" +
+			"--with-data stops the services while it restores the volumes, by default to the last revision that worked before the newest snapshot." + service.ExitCodes,
+		Flags: f, Max: 1, Completes: "stack", Reports: true,
 		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
 			if f.Changed("to") && o.To == 0 {
 				return command.BadFlag("to", "0", "must be a positive integer")
 			}
-			return rollBack(ctx, s, api, w, args[0], o)
+			name := strings.Join(args, "")
+			if name == "" { // the name of the directory is not enough: it may have deployed another environment
+				name = project.Here().Stack
+			}
+			if name == "" {
+				return compose.ErrNoStackName
+			}
+			return rollBack(ctx, s, api, w, name, o)
 		}),
 	}
 }
@@ -45,7 +58,6 @@ func rollBack(ctx context.Context, s *command.Shell, api *client.Client, w progr
 	}
 	s.Warn(plan.Warnings)
 	switch {
-	case plan.RollbackTo == 0: // an older manager does not report it
 	case !plan.Changed:
 		fmt.Fprintf(s.Out, "Stack %s already runs revision %d\n", name, plan.RollbackTo)
 	case o.Plan:
@@ -53,8 +65,11 @@ func rollBack(ctx context.Context, s *command.Shell, api *client.Client, w progr
 	default:
 		fmt.Fprintf(s.Out, "Rolling back stack %s to revision %d\n", name, plan.RollbackTo)
 	}
+	for _, snapshot := range plan.Snapshots {
+		fmt.Fprintf(s.Out, "The data returns to %s\n", snapshot)
+	}
 	if o.Plan {
 		return showPlan(ctx, s, plan, "")
 	}
-	return finish(ctx, s, api, w, name, plan, began)
+	return finish(ctx, s, api, w, name, &result{Plan: plan, mayHavePorts: true}, began)
 }

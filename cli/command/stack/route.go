@@ -10,15 +10,19 @@ import (
 	"shoal/api/client"
 	"shoal/api/ingress"
 	"shoal/cli/command"
-	"shoal/cli/internal/outside"
+	"shoal/cli/workflow/outside"
 )
 
-// printRoutes prints nothing after an error: the deploy has succeeded, and an older manager has no routes to list.
+// printRoutes prints the URLs of services. An error is only a warning, because the deploy has succeeded.
 func printRoutes(ctx context.Context, s *command.Shell, api *client.Client, serviceIDs []string) {
 	if len(serviceIDs) == 0 {
 		return // listing the routes queries every ingress node
 	}
-	status, _ := api.ListRoutes(ctx)
+	status, err := api.ListRoutes(ctx)
+	if err != nil {
+		s.Warn([]string{fmt.Sprintf("WARNING: cannot list the URLs; see 'shoal route ls': %v", err)})
+		return
+	}
 	var lines []string
 	failures := map[bool]string{} // by whether the URL has HTTPS
 	for _, r := range status.Routes {

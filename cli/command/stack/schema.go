@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"shoal/cli/command"
-	"shoal/cli/compose"
+	"shoal/cli/load/compose"
 )
 
 const schemaHelp = `The schema has the keys of the Compose specification and shoal's x- keys, for completion and checks in an editor.

@@ -1,17 +1,17 @@
-// Package system implements the diagnostic commands: status, why, doctor and version.
+// Package system implements the diagnostic commands: ls, status, why, doctor and version.
 package system
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"shoal/api"
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/cli/internal/command/application"
-	"shoal/cli/internal/outside"
-	"shoal/cli/internal/project"
+	"shoal/cli/project"
+	"shoal/cli/workflow/outside"
 )
 
 // codeBad is the exit code of doctor and preflight when something does not work.
@@ -33,7 +33,10 @@ func DoctorCommand(s *command.Shell) *command.Command {
 				return err
 			}
 			if outside.IsRemote(s, apiClient) {
-				status, _ := apiClient.ListRoutes(ctx) // an old cluster has no routes
+				status, err := apiClient.ListRoutes(ctx)
+				if err != nil {
+					return fmt.Errorf("list the routes: %w", err)
+				}
 				outside.Diagnose(ctx, apiClient, status, &d)
 			}
 			s.Report(d)
@@ -60,9 +63,9 @@ func StatusCommand(s *command.Shell) *command.Command {
 			"Without NAME, checks the connected node, and exits with 1 if a check fails. That works without a leader.\n" +
 			"A manager also shows the problems of the cluster, as warnings. See also: shoal problems, shoal doctor.",
 		Flags: f, Max: 1, Completes: "stack",
-		Run: project.Connected(s, project.ToRead, func(ctx context.Context, apiClient *client.Client, args []string) error {
+		Run: project.Connected(s, func(ctx context.Context, apiClient *client.Client, args []string) error {
 			if len(args) > 0 {
-				return application.Explain(ctx, s, apiClient, args[0], form == "json")
+				return Explain(ctx, s, apiClient, args[0], form == "json")
 			}
 			found, err := apiClient.Status(ctx)
 			if err != nil {

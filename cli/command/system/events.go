@@ -17,7 +17,7 @@ import (
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/internal/plain"
+	"shoal/internal/text/plain"
 )
 
 // EventsCommand returns `shoal events`.

@@ -10,10 +10,10 @@ import (
 
 	"shoal/api"
 	"shoal/api/client"
-	"shoal/api/converge"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
-	"shoal/cli/internal/project"
+	"shoal/cli/project"
+	"shoal/core/converge"
 )
 
 // PsCommand returns `shoal ps`.
@@ -24,7 +24,7 @@ func PsCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "ps", Operands: "[OPTIONS] [STACK|SERVICE]", Short: "List the tasks of the cluster, a stack or a service",
 		Flags: f, Max: 1, Completes: "stack",
-		Run: project.Connected(s, project.ToRead, func(ctx context.Context, apiClient *client.Client, args []string) error {
+		Run: project.Connected(s, func(ctx context.Context, apiClient *client.Client, args []string) error {
 			filter := l.Filter.Value()
 			err := command.ResolveSelf(ctx, apiClient, filter)
 			if err == nil && len(args) > 0 {

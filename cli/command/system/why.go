@@ -8,10 +8,11 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api"
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/cli/internal/project"
+	"shoal/cli/project"
 )
 
 // WhyCommand returns `shoal why`.
@@ -28,11 +29,11 @@ func WhyCommand(s *command.Shell) *command.Command {
 			"For a pending task, shows why each node was rejected and up to three fixes, least disruptive first.\n" +
 			"For a failed task, shows the exit reason, recent output, failed health checks and the next restart time.",
 		Flags: f, Min: 1, Max: 1, Completes: "service",
-		Run: project.Connected(s, project.ToRead, func(ctx context.Context, api *client.Client, args []string) error {
-			explain := api.Why
+		Run: project.Connected(s, func(ctx context.Context, apiClient *client.Client, args []string) error {
+			explain := apiClient.Why
 			if f.Changed("to") {
-				explain = func(ctx context.Context, source string) (format.Why, error) {
-					return api.WhyConnection(ctx, source, to)
+				explain = func(ctx context.Context, source string) (api.Why, error) {
+					return apiClient.WhyConnection(ctx, source, to)
 				}
 			}
 			w, err := explain(ctx, args[0])
@@ -47,7 +48,7 @@ func WhyCommand(s *command.Shell) *command.Command {
 				format.WriteWhy(s.Out, w, time.Now())
 				return nil
 			}
-			return format.Write(s.Out, format.Table{}, form, false, []format.Why{w})
+			return format.Write(s.Out, format.Table{}, form, false, []api.Why{w})
 		}),
 	}
 }

@@ -13,9 +13,10 @@ import (
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/command/app"
-	"shoal/cli/compose"
-	"shoal/node/dashboard"
-	"shoal/node/dashboard/pages"
+	"shoal/cli/load/compose"
+	"shoal/cli/workflow/stackenv"
+	"shoal/dashboard"
+	"shoal/dashboard/pages"
 )
 
 // Command returns `shoal ui`.
@@ -70,7 +71,8 @@ func serve(ctx context.Context, s *command.Shell, api *client.Client, addr netip
 	fmt.Fprintln(s.Err, "Open this link to log in to the dashboard. Press Ctrl-C to stop.")
 	fmt.Fprintln(s.Out, login.Link(l.Addr()))
 	log := slog.New(slog.NewTextHandler(s.Err, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	if err := dashboard.New(dashboard.Config{Login: login, Composer: compose.Describer{}, Catalog: charts, Log: log}).Serve(ctx, l); !errors.Is(err, context.Canceled) {
+	config := dashboard.Config{Login: login, Composer: compose.Describer{}, Variables: stackenv.Editor{Loader: stackenv.LocalLoader{}}, Catalog: charts, Log: log}
+	if err := dashboard.New(config).Serve(ctx, l); !errors.Is(err, context.Canceled) {
 		return err
 	}
 	return nil

@@ -16,7 +16,7 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/progress"
-	"shoal/internal/spelling"
+	"shoal/internal/text/spelling"
 )
 
 const onlyUsage = "Do not restore the other volumes that were captured with it"

@@ -6,7 +6,7 @@ import (
 
 	"shoal/api/volumespec"
 	"shoal/cli/command"
-	"shoal/cli/option"
+	"shoal/cli/load/option"
 )
 
 // noBackups is the value that removes a schedule.

@@ -14,7 +14,6 @@ import (
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/cli/internal/resize"
 	"shoal/cli/progress"
 )
 
@@ -88,7 +87,7 @@ func update(s *command.Shell) *command.Command {
 			if err != nil || !f.Changed("size") {
 				return err
 			}
-			return resize.Await(ctx, s, api, ref)
+			return progress.AwaitResize(ctx, s, api, ref)
 		}),
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"shoal/api/volumespec"
 	"shoal/cli/command"
-	"shoal/cli/option"
+	"shoal/cli/load/option"
 )
 
 // claimFlags are the flags of create and update. Only those given change a claim.

@@ -12,7 +12,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/cli/option"
+	"shoal/cli/load/option"
 )
 
 func classCommand(s *command.Shell) *command.Command {
@@ -127,7 +127,7 @@ func createClass(s *command.Shell) *command.Command {
 			"  csi         a disk of the CSI driver --plugin, which is a service with x-csi (experimental)",
 		Flags: f.Flags, Min: 1, Max: 1,
 		Run: s.Each(func(ctx context.Context, api *client.Client, name string) error {
-			class := volumespec.Class{Name: name, Storage: volumespec.Storage{Driver: volumespec.Directory}}
+			class := volumespec.Class{Name: name, Driver: volumespec.Directory}
 			if err := f.applyTo(&class); err != nil {
 				return err
 			}

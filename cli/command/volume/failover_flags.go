@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"shoal/api/volumespec"
-	"shoal/cli/option"
+	"shoal/cli/load/option"
 )
 
 func (f *claimFlags) addFailover() {

@@ -16,12 +16,12 @@ import (
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/internal/plain"
-	"shoal/internal/untar"
+	"shoal/internal/host/untar"
+	"shoal/internal/text/plain"
 )
 
 const pathHelp = "\nWith --path, only that file or directory is written back, while the tasks keep running.\n" +
-	"That overwrites files with the same names, which do not go to the trash, and deletes no others."
+	"The files that it replaces go to the trash, and it deletes no others."
 
 // fileRow is a line of `volume files`.
 type fileRow struct{ Mode, Modified, Owner, Path, Size string }

@@ -14,7 +14,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/cli/option"
+	"shoal/cli/load/option"
 )
 
 // unbound is the phase shown for a claim that has no volume yet.

@@ -10,9 +10,8 @@ import (
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/cli/option"
+	"shoal/cli/load/option"
 	"shoal/cli/progress"
-	"shoal/internal/apierr"
 )
 
 const exitCodes = "\n\nExit codes: 0 done, 1 rejected or failed, 124 timed out, 130 interrupted (the operation continues)."
@@ -59,11 +58,7 @@ func move(s *command.Shell) *command.Command {
 					return o, err
 				}
 			}
-			o, err = api.MoveVolume(ctx, args[0], m)
-			if apierr.UnknownField(err) != "" {
-				err = errors.New("the cluster does not support --class and --size yet: upgrade all managers and run 'shoal cluster finalize'")
-			}
-			return o, err
+			return api.MoveVolume(ctx, args[0], m)
 		}),
 	}
 }

@@ -69,7 +69,7 @@ func createRepository(s *command.Shell) *command.Command {
 			"Choose a password, and store it first: shoal secret create backup-password FILE",
 		Flags: f, Min: 1, Max: 1,
 		Run: s.Each(func(ctx context.Context, api *client.Client, name string) error {
-			r := volumespec.StoredRepository{Repository: volumespec.Repository{Name: name}, Cluster: defaultStateSchedule()}
+			r := volumespec.StoredRepository{Name: name, Cluster: defaultStateSchedule()}
 			if err := apply(&r); err != nil {
 				return err
 			}

@@ -10,8 +10,8 @@ import (
 	"shoal/api/client"
 	"shoal/api/volumespec"
 	"shoal/cli/command"
-	"shoal/cli/internal/resize"
-	"shoal/cli/option"
+	"shoal/cli/load/option"
+	"shoal/cli/progress"
 )
 
 // Command returns `shoal volume`.
@@ -84,7 +84,7 @@ func resizeCommand(s *command.Shell) *command.Command {
 				if err := api.ResizeVolume(ctx, ref, size); err != nil {
 					return err
 				}
-				return resize.Await(ctx, s, api, ref)
+				return progress.AwaitResize(ctx, s, api, ref)
 			})(ctx, args[:1])
 		},
 	}

@@ -1,5 +1,5 @@
 apiVersion: v2
 name: postgres-ha
 description: PostgreSQL with automatic failover that loses no acknowledged commit, and with point-in-time recovery
-version: 1.1.0
+version: 1.2.0
 appVersion: "17"

@@ -1,5 +1,5 @@
 # Build it from the directory image/.
-image: postgres-ha:1.1.0
+image: postgres-ha:1.2.0
 
 # 1, or 3 to 9. Each server needs its own node. With several, a commit is acknowledged when two have it.
 replicas: 3

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 )
 
 func TestRunRefusesWhatItCannotDo(t *testing.T) {

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -10,7 +11,7 @@ from unittest import mock
 import psycopg2
 
 from postgres_ha import archive, archiver, patroni, pgbackrest, recovery, settings
-from postgres_ha.common import Failure, parse_time
+from postgres_ha.common import Failure, cursor, parse_time, select_value
 
 DAY = 86400
 
@@ -120,6 +121,14 @@ class Problems(unittest.TestCase):
         self.assertIn("0:02:00 may not be archived: too many clients", self.problem_at(120, error))
         self.assertEqual(self.problem_at(125), "")
 
+    def test_fast_writes_are_reported_before_wal_is_dropped(self):
+        for files, free_mb, is_standby, is_reported in [
+            (16, 1500, False, False), (17, 1500, False, True), (17, 1500, True, False), (7, 200, False, True), (4, 20, False, False),
+        ]:
+            server = mock.patch.multiple(archiver, backlog=lambda: [0] * files, STANDBY_SIGNAL=mock.Mock(exists=lambda: is_standby))
+            with server, mock.patch("shutil.disk_usage", return_value=mock.Mock(total=2 << 30, free=free_mb << 20)):
+                self.assertEqual("may soon be dropped" in self.problem_at(5), is_reported, (files, free_mb, is_standby))
+
     def test_base_backup_does_not_end(self):
         self.assertEqual(self.problem_at(3600), "")
         self.assertIn("has been running for 13:00:00", self.problem_at(13 * 3600))
@@ -175,13 +184,49 @@ class Configuration(unittest.TestCase):
                 self.assertEqual(pgbackrest.credential("KEY"), "a/b+c", text)
 
 
+class HandOver(unittest.TestCase):
+    def hand_over(self, slots, copied_at):
+        """Returns when the primary has asked for a switchover, and to which standby."""
+        seconds = []
+        self.enterContext(mock.patch.object(patroni, "time", monotonic=lambda: sum(seconds), sleep=seconds.append))
+        self.enterContext(mock.patch.object(patroni, "cursor"))().__enter__().rowcount = slots
+        post = mock.Mock()
+        members = [{"name": name, "state": "streaming"} for name in ("db-1", "db-2")]
+        with mock.patch.multiple(patroni, members=lambda: members, post=post):
+            patroni.hand_over(mock.Mock(), lambda: {"db-1": int(sum(seconds) >= copied_at)})
+        return sum(seconds), post.call_args.args[1]["candidate"]
+
+    def test_waits_for_the_copy_of_a_slot(self):
+        self.assertEqual(self.hand_over(slots=0, copied_at=25), (0, "db-2"))
+        self.assertEqual(self.hand_over(slots=1, copied_at=25), (25, "db-1"))
+        self.assertEqual(self.hand_over(slots=1, copied_at=DAY), (61, "db-2"))
+
+
 class PrivateServer(unittest.TestCase):
+    def setUp(self):
+        self.data = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "data")
+        subprocess.run(["initdb", "--no-sync", "--auth", "trust", "--username", "postgres", self.data], check=True, capture_output=True)
+
+    def test_tablespaces_that_the_base_backup_lacks(self):
+        restored = shutil.copytree(self.data, self.data.with_name("restored"))
+        parent = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(dir="/data")), "spaces")
+        with recovery.private_server(self.data, wal_keep_size="64MB") as host, cursor(host) as database:
+            for name in "a", "b":
+                (parent / name).mkdir(parents=True)
+                database.execute(f"CREATE TABLESPACE {name} LOCATION '{parent / name}'")
+                database.execute(f"CREATE TABLE {name} TABLESPACE {name} AS SELECT 21 AS half")
+        shutil.rmtree(parent)
+        (restored / "recovery.signal").touch()
+        with recovery.recovering_server(restored, restore_command=f"cp {self.data}/pg_wal/%f %p"):
+            pass
+        self.assertEqual(list(parent.iterdir()), [])
+        with recovery.private_server(restored) as host, cursor(host) as database:
+            self.assertEqual(select_value(database, "SELECT a.half + b.half FROM a, b"), 42)
+
     def test_backup_from_before_the_first_standby(self):
-        data = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "data")
-        subprocess.run(["initdb", "--no-sync", "--auth", "trust", "--username", "postgres", data], check=True, capture_output=True)
-        with open(data / "postgresql.conf", "a") as file:
+        with open(self.data / "postgresql.conf", "a") as file:
             file.write("synchronous_standby_names = 'ANY None (*)'\n")
-        with recovery.private_server(data) as host:
+        with recovery.private_server(self.data) as host:
             self.assertTrue(recovery.is_promoted(host))
 
 

@@ -1,6 +1,6 @@
 module shoal/internal/tools/docker
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/docker/cli/cmd/docker
 

@@ -1,6 +1,6 @@
 module shoal/internal/tools/engine
 
-go 1.26.3
+go 1.27.0
 
 tool github.com/moby/moby/v2/cmd/dockerd
 

@@ -4,7 +4,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
-	"shoal/internal/taskstate"
+	"shoal/core/taskstate"
 	"shoal/raftstore/state"
 )
 

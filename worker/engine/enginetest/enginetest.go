@@ -1,5 +1,5 @@
-// Package enginetest holds the tests that every engine must pass, the real one
-// and the fake one, and the image that real containers run in tests.
+// Package enginetest holds a fake engine, the tests that it and the real one must
+// pass, and the image that real containers run in tests.
 package enginetest
 
 import (

@@ -13,7 +13,6 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/id"
-	"shoal/worker/engine"
 )
 
 //go:embed testdata/probe
@@ -99,7 +98,7 @@ func (s suite) load(t *testing.T) {
 	if err := s.e.Tag(t.Context(), "sha256:"+id.New(), name); err == nil {
 		t.Error("an image that is not there got a name")
 	}
-	if _, ok := s.e.(*engine.Fake); !ok {
+	if _, ok := s.e.(*Fake); !ok {
 		run(t, t.TempDir(), "docker", "rmi", name)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/api/runspec"
-	"shoal/internal/tiertest"
+	"shoal/internal/test/tiertest"
 	"shoal/worker/engine"
 	"shoal/worker/file"
 )

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"shoal/core/taskstate"
 	"shoal/internal/apierr"
-	"shoal/internal/taskstate"
 )
 
 const planFile = "plan.json"

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/api/assignment"
 	"shoal/api/ingress"
+	"shoal/core/assignment"
 	"shoal/internal/backoff"
 	"shoal/internal/limit"
 )
@@ -51,7 +51,7 @@ type backend struct {
 	distance     assignment.Distance
 
 	mu         sync.Mutex
-	transports map[transportKey]*transport
+	transports map[transportKey]*http.Transport
 }
 
 type transportKey struct {
@@ -63,7 +63,7 @@ type transportKey struct {
 func newBackend(task Task, source netip.Addr) *backend {
 	b := &backend{
 		id: task.ID, cookie: opaque(task.ID), addr: task.Addr, source: source, addedAt: time.Now(),
-		ejectedUntil: map[uint16]time.Time{}, transports: map[transportKey]*transport{},
+		ejectedUntil: map[uint16]time.Time{}, transports: map[transportKey]*http.Transport{},
 	}
 	b.lifetime, b.cancel = context.WithCancel(context.Background())
 	return b
@@ -82,7 +82,7 @@ func (b *backend) latency(sentAt time.Time) time.Duration {
 	return time.Since(sentAt)
 }
 
-func (b *backend) transport(key transportKey) *transport {
+func (b *backend) transport(key transportKey) *http.Transport {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if t := b.transports[key]; t != nil {
@@ -102,16 +102,16 @@ func (b *backend) transport(key transportKey) *transport {
 	t.Protocols.SetHTTP1(key.protocol != ingress.H2C || key.upgrade)
 	t.Protocols.SetHTTP2(key.protocol == ingress.HTTPS && !key.upgrade)
 	t.Protocols.SetUnencryptedHTTP2(key.protocol == ingress.H2C && !key.upgrade)
-	isPlainHTTP1 := key.protocol != ingress.H2C && key.protocol != ingress.HTTPS && !key.upgrade
-	b.transports[key] = &transport{Transport: t, task: b, isPlainHTTP1: isPlainHTTP1, pools: map[string]*connPool{}}
-	return b.transports[key]
+	limitResends(t)
+	b.transports[key] = t
+	return t
 }
 
 func (b *backend) closeIdle() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, t := range b.transports {
-		t.closeIdle()
+		t.CloseIdleConnections()
 	}
 }
 
@@ -182,14 +182,16 @@ func choosePortAtConnect(_, _ string, raw syscall.RawConn) error {
 
 type backendConn struct {
 	net.Conn
-	open   context.Context
-	cancel context.CancelFunc
+	open    context.Context
+	cancel  context.CancelFunc
+	written atomic.Int64 // bytes
 }
 
 // Write delays its error until the reader is done. A task that refuses an upload responds and closes, and net/http
 // would report the failed write instead of that response.
 func (c *backendConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
+	c.written.Add(int64(n))
 	if err != nil {
 		_ = backoff.Pause(c.open, time.Second)
 	}

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // The configurations take the HTTP port, the HTTPS port and the application's port.

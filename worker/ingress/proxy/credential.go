@@ -5,8 +5,8 @@ import (
 	"crypto/tls"
 	"fmt"
 
-	"shoal/api/assignment"
 	"shoal/api/ingress"
+	"shoal/core/assignment"
 )
 
 // certificateKeys name the credentials of a certificate.

@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/ingress"
 )
 
@@ -85,7 +84,7 @@ func service(name string, port int, routes ...string) Service {
 }
 
 func table(services ...Service) Table {
-	return Table{Ingress: assignment.Ingress{KeepSlashes: true}, Services: services, Source: netip.MustParseAddr("127.0.0.1")}
+	return Table{Services: services, Source: netip.MustParseAddr("127.0.0.1")}
 }
 
 func start(t testing.TB, tab Table) *Proxy {

@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -22,8 +23,8 @@ import (
 
 const (
 	maxAttempts = 8  // tasks that one request tries to connect to
-	maxSends    = 3  // tasks that receive it; the request may be what crashes them
-	maxPicks    = 64 // includes withdrawn tasks, which count toward neither limit
+	maxSends    = 3  // times that tasks receive it; the request may be what crashes them
+	maxPicks    = 64 // includes withdrawn tasks, which are not attempts
 
 	statusClientClosed = 499 // as in nginx's logs
 )
@@ -38,10 +39,21 @@ func (x *exchange) forward() {
 		Rewrite: x.rewrite, Transport: x, ModifyResponse: x.modifyResponse, ErrorHandler: x.fail,
 		BufferPool: &x.proxy.buffers, ErrorLog: x.proxy.server.ErrorLog,
 	}
-	reverse.ServeHTTP(x.w, x.in)
+	reverse.ServeHTTP(x.w, withUnclosableBody(x.in))
 	if x.uploading() {
 		closeGracefully(x.w)
 	}
+}
+
+// withUnclosableBody keeps ReverseProxy from closing an upload when it returns. In HTTP/1 that waits for the client,
+// so a silent one would not learn that its task has responded or gone. See requestBody.Close.
+func withUnclosableBody(in *http.Request) *http.Request {
+	if in.ContentLength == 0 {
+		return in
+	}
+	out := *in
+	out.Body = io.NopCloser(in.Body)
+	return &out
 }
 
 // end counts a request that was in flight, and releases its task.
@@ -140,7 +152,7 @@ func cgiAlias(name string) string {
 
 // RoundTrip sends the request and counts its outcome.
 func (x *exchange) RoundTrip(out *http.Request) (*http.Response, error) {
-	res, err := x.send(out)
+	res, err := x.send(x.sends.watch(out))
 	x.count(res)
 	if x.stream {
 		x.route.outcomes.add(false) // it may stay open for days
@@ -148,13 +160,14 @@ func (x *exchange) RoundTrip(out *http.Request) (*http.Response, error) {
 	return res, err
 }
 
-// tryTasks also returns how many tasks may have received the request.
-func (x *exchange) tryTasks(out *http.Request) (res *http.Response, sends int, err error) {
+// tryTasks also reports whether a serving task may have received the request, or it must not be sent again.
+func (x *exchange) tryTasks(out *http.Request) (res *http.Response, isFinal bool, err error) {
 	r := x.route
 	key := transportKey{protocol: r.Protocol, timeout: r.Timeout, upgrade: len(out.Header["Upgrade"]) > 0}
 	var tried []*backend
 	c := r.choice(x.in)
-	for picks := 0; picks < maxPicks && len(tried) < maxAttempts && sends < maxSends; picks++ {
+	for picks := 0; picks < maxPicks && len(tried) < maxAttempts; picks++ {
+		c.isLastSend = x.sends.remaining() == 1
 		b := r.pool.pick(c, tried, time.Now())
 		if b == nil {
 			break
@@ -162,15 +175,16 @@ func (x *exchange) tryTasks(out *http.Request) (res *http.Response, sends int, e
 		x.trial = r.pool.beginTrial(b, c)
 		res, err = x.try(b, key, out)
 		if err == nil {
-			return res, sends + 1, nil
+			return res, true, nil
 		}
 		attempt := x.noteFailure(b, err)
 		switch {
-		case attempt.sent && (!repeatable(out) || isTimeout(err)):
-			return nil, sends + 1, err
+		case x.sends.remaining() <= 0, attempt.sent && (!repeatable(out) || isTimeout(err)):
+			return nil, true, err
 		case attempt.withdrawn: // it may be picked again if the switch is reversed
 		case attempt.sent:
-			tried, sends = append(tried, b), sends+1
+			tried = append(tried, b)
+			isFinal = true
 		default:
 			tried = append(tried, b)
 			r.pool.eject(b, r.Port, err, time.Now())
@@ -178,7 +192,7 @@ func (x *exchange) tryTasks(out *http.Request) (res *http.Response, sends int, e
 		tried = slices.DeleteFunc(tried, func(b *backend) bool { return !b.serving.Load() })
 		out = out.Clone(out.Context()) // the transport may still read the old one
 	}
-	return nil, sends, cmp.Or(err, errNoTask)
+	return nil, isFinal, cmp.Or(err, errNoTask)
 }
 
 func (x *exchange) try(b *backend, key transportKey, out *http.Request) (*http.Response, error) {
@@ -218,7 +232,19 @@ func (x *exchange) tryPort(b *backend, port uint16, key transportKey, out *http.
 	res, err := b.transport(key).RoundTrip(out)
 	stall.end()
 	x.latency = b.latency(sentAt)
-	return res, err
+	if err == nil && !isValidStatus(res.StatusCode, key.upgrade) {
+		err = errors.Join(fmt.Errorf("unexpected status %d", res.StatusCode), res.Body.Close())
+	}
+	if err != nil {
+		x.sends.fail()
+		return nil, err
+	}
+	return res, nil
+}
+
+// isValidStatus refuses what http.Transport accepts, but ReverseProxy panics on, or leaves the connection open for.
+func isValidStatus(status int, asksForUpgrade bool) bool {
+	return status >= http.StatusOK || status == http.StatusSwitchingProtocols && asksForUpgrade
 }
 
 func isTimeout(err error) bool {

@@ -22,8 +22,8 @@ const (
 func (x *exchange) send(out *http.Request) (*http.Response, error) {
 	mayHaveLostNode := false
 	for held := false; ; held = true {
-		res, sends, err := x.tryTasks(out)
-		if sends > 0 {
+		res, isFinal, err := x.tryTasks(out)
+		if isFinal {
 			return res, err
 		}
 		mayHaveLostNode = mayHaveLostNode || slices.ContainsFunc(x.failed, failedAttempt.suggestsLostNode)

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/api/assignment"
 	"shoal/api/ingress"
+	"shoal/core/assignment"
 )
 
 // index is a Table prepared for lookups. Pools and parsed credentials pass from one index to the next.

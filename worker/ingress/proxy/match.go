@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"shoal/api/ingress"
-	"shoal/api/routematch"
+	"shoal/core/routematch"
 )
 
 func (x *exchange) findRoute() (status int) {
@@ -34,7 +34,7 @@ func (x *exchange) findRoute() (status int) {
 	}
 	x.route = chosen
 	x.path = merged
-	keepsSlashes := x.index.KeepSlashes && !chosen.MergeSlashes && !chosen.dependsOnPath()
+	keepsSlashes := !chosen.MergeSlashes && !chosen.dependsOnPath()
 	if sent != merged && keepsSlashes && x.index.isUnambiguous(h, r, sent.decoded, x.in) {
 		x.path = sent
 	}

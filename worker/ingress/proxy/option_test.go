@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/ingress"
+	"shoal/core/assignment"
 )
 
 func TestForwardAuth(t *testing.T) {
@@ -245,12 +245,6 @@ func TestDrainingHolderClosesIdleConnections(t *testing.T) {
 	p.Set(tab)
 	eventually(t, "the end of the idle connection", func() bool { return p.clients.total.Load() == 0 })
 	equal(t, "afterwards", outcome(client.Get("http://h/")), "200 /")
-}
-
-func TestSlashesAreMergedUntilTheClusterIsFinalized(t *testing.T) {
-	tab := table(service("web", application(t, echo), "h"))
-	tab.KeepSlashes = false
-	equal(t, "path", call(start(t, tab), "http://h/a//b").Body.String(), "/a/b")
 }
 
 func TestPublicPortAndConnectionTimeout(t *testing.T) {

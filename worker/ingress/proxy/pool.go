@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/ingress"
+	"shoal/core/assignment"
 )
 
 const ejectionTime = 10 * time.Second
@@ -100,6 +100,8 @@ type choice struct {
 	cookie  string
 	preview bool
 	draw    int // 0 to 99; below the weight, the request is for a candidate
+	// isLastSend means that the request is not repeated after this task.
+	isLastSend bool
 }
 
 // groupsLocked returns the tasks that a request is for, and those that may stand in for them.
@@ -141,7 +143,8 @@ func (p *pool) pick(c choice, tried []*backend, now time.Time) *backend {
 	group, fallback := p.groupsLocked(c)
 	group, fallback = without(group, wasTried), without(fallback, wasTried)
 	// A broken revision must not use up all attempts.
-	if len(group) == 0 || len(fallback) > 0 && len(tried) >= maxSends-1 {
+	isLastChance := c.isLastSend || len(tried) >= maxSends-1
+	if len(group) == 0 || len(fallback) > 0 && isLastChance {
 		group = fallback
 	}
 	if healthy := without(group, func(b *backend) bool { return b.ejected(c.port, now) }); len(healthy) > 0 {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // deadTask refuses connections, because applications listen only on 127.0.0.1.

@@ -16,7 +16,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/ingress"
 	"shoal/internal/backoff"
 	"shoal/internal/limit"
@@ -96,7 +95,7 @@ func New(cfg Config) *Proxy {
 	p.server.Protocols.SetHTTP1(true)
 	p.server.Protocols.SetHTTP2(true)
 	p.server.Protocols.SetUnencryptedHTTP2(true)
-	p.index.Store(&index{Ingress: assignment.Ingress{Draining: true}})
+	p.index.Store(&index{Draining: true})
 	return p
 }
 

@@ -21,7 +21,7 @@ import (
 	"github.com/coder/websocket"
 	"github.com/pires/go-proxyproto"
 
-	"shoal/api/assignment"
+	"shoal/core/assignment"
 )
 
 // stream responds at once, and then returns each line that it receives.

@@ -51,6 +51,7 @@ type exchange struct {
 	// isExcluded means that the traffic policy has refused it.
 	isExcluded bool
 
+	sends   sendCounter
 	failed  []failedAttempt // since the request was last held
 	latency time.Duration   // of the last attempt
 	trial   *trial          // of the last attempt; may be nil

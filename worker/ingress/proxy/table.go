@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/ingress"
+	"shoal/core/assignment"
 )
 
 // Table is all that a proxy knows. It is not changed once it is set.

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/ingress"
+	"shoal/core/assignment"
 )
 
 // issue returns a self-signed authority if issuer is nil.

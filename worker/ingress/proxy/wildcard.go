@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"shoal/api/ingress"
-	"shoal/api/routematch"
+	"shoal/core/routematch"
 )
 
 // linkWildcards gives each host the wildcard whose routers may restrict it.

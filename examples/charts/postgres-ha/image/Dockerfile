@@ -5,7 +5,8 @@ RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
         patroni python3-etcd python3-psycopg2 postgresql-17 etcd-server haproxy pgbackrest ca-certificates \
     && rm -rf /var/lib/apt/lists/* /var/lib/postgresql/17 /etc/postgresql/17 \
-    && useradd --uid 5432 --user-group --home-dir /run/postgresql --no-create-home patroni
+    && useradd --uid 5432 --user-group --home-dir /run/postgresql --no-create-home patroni \
+    && install -d -o patroni -g patroni /data
 
 COPY postgres_ha /usr/lib/python3/dist-packages/postgres_ha
 COPY pgbackrest-archive-wal /usr/local/bin/

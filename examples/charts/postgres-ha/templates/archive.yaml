@@ -4,14 +4,14 @@
 {{- $deployed := include "postgres-ha.deployed" . | fromJson }}
 services:
   {{- if .Values.archive.write }}
-  # A failed run is a problem, which is reported long before unarchived WAL fills a volume.
+  # A failed run is a problem, which must be reported before fast writes make a server drop WAL.
   {{ $name }}-archive:
     {{- include "postgres-ha.container" . | nindent 4 }}
     command: [postgres-ha, check-archive]
     environment: {PEERS: {{ $name }}-peers}
     deploy:
       mode: replicated-job
-      x-schedule: "@every 2m"
+      x-schedule: "@every 30s"
       x-job: {deadline: 2m}
       placement:
         constraints: {{ toJson (.Values.constraints | default list) }}

@@ -2,6 +2,7 @@
 
 import datetime
 import logging
+import shutil
 import sys
 import threading
 import time
@@ -16,6 +17,7 @@ IDLE_SWITCH_SECONDS = 15 * 60
 CHECK_SECONDS = 15 * 60
 RETRY_SECONDS = 30
 MAX_BACKLOG_SECONDS = 90
+WAL_FILE_BYTES = 16 << 20
 MAX_BACKUP_SECONDS = 12 * 60 * 60
 GAP_REPORT_SECONDS = 10 * 60  # several runs of the check; a new failure sends no notification meanwhile
 DAY = 24 * 60 * 60
@@ -61,6 +63,14 @@ def backlog() -> list[float]:
         except FileNotFoundError:
             continue  # archived meanwhile
     return times
+
+
+def nears_limit(files: int) -> bool:
+    """Reports whether a primary's backlog is half of that at which pgbackrest-archive-wal drops WAL."""
+    if files <= 4 or STANDBY_SIGNAL.exists():  # a standby holds each file back for some seconds
+        return False
+    volume = shutil.disk_usage(PGDATA)
+    return 2 * files * WAL_FILE_BYTES > min(volume.total // 4, volume.free)
 
 
 class Archiver:
@@ -183,6 +193,9 @@ class Archiver:
             return f"WAL was dropped to keep the volume from filling, so the newest times cannot be restored: {upload_error()}"
         if age > MAX_BACKLOG_SECONDS:
             return f"{len(waiting)} WAL files have waited up to {duration(age)} for the archive: {upload_error()}"
+        if nears_limit(len(waiting)):
+            size = len(waiting) * WAL_FILE_BYTES >> 20
+            return f"{size} MB of WAL wait for the archive, and may soon be dropped; raise storage.size: {upload_error()}"
         delay = time.monotonic() - self.current_at
         if delay > MAX_BACKLOG_SECONDS:
             return f"the commits of the last {duration(delay)} may not be archived: {self.switch_error or 'the server does not respond'}"

@@ -10,6 +10,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+import time
 from collections.abc import Callable
 from typing import TypedDict
 
@@ -20,6 +21,8 @@ SCOPE = "postgres"
 SETTINGS_KEY = f"/service/{SCOPE}/config"
 SETTINGS_FILE = RUN / "patroni.json"
 URL = "http://127.0.0.1:8008"
+# A standby looks at the slots every 30 s or sooner, and a consumer confirms its position every 10 s.
+SLOT_SECONDS = 60
 
 # Patroni logs a line in each loop. It resets the setting log.loggers when a server restarts, but leaves a filter alone.
 # It also keeps the address of another server for ten minutes, in which it could not reach that server's next task.
@@ -209,11 +212,28 @@ def post(path: str, body: object, timeout: float) -> str:
     return request(f"{URL}/{path}", body, {"Authorization": f"Basic {credentials}"}, timeout).decode()
 
 
-def hand_over(refuse_clients: Callable[[], None], slots: dict[str, int]) -> None:
+def await_slots(standbys: list[str], copied_slots: Callable[[], dict[str, int]]) -> dict[str, int]:
+    """Returns how many failover slots each server has copied, once a standby has all of them or the time is up."""
+    deadline = time.monotonic() + SLOT_SECONDS
+    while True:
+        slots = copied_slots()
+        with cursor() as database:
+            database.execute("SELECT FROM pg_replication_slots WHERE failover AND invalidation_reason IS NULL")
+            if any(slots.get(name, 0) >= database.rowcount for name in standbys):
+                return slots
+            if time.monotonic() > deadline:
+                logging.warning("handing over although no standby has all failover slots: a copy needs a consumer that reads")
+                return slots
+            database.execute("SELECT pg_log_standby_snapshot()")  # a slot advances only to such a record
+        time.sleep(1)
+
+
+def hand_over(refuse_clients: Callable[[], None], copied_slots: Callable[[], dict[str, int]]) -> None:
     """Makes the standby with the most failover slots the primary."""
     standbys = [member["name"] for member in members() if member.get("state") == "streaming"]
     if not standbys:
         return
+    slots = await_slots(standbys, copied_slots)
     with cursor() as database:
         database.execute("CHECKPOINT")  # shortens the one during which no server accepts writes
     refuse_clients()

@@ -12,7 +12,7 @@ import signal
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple, TypedDict
 
 import psycopg2
@@ -32,6 +32,15 @@ class Origin(TypedDict):
     result: str
 
 
+class MissingTablespace(Failure):
+    """Recovery has stopped at a CREATE TABLESPACE."""
+
+    def __init__(self, message: str, oid: str, location: str) -> None:
+        super().__init__(message)
+        self.oid = oid
+        self.location = pathlib.Path(location)
+
+
 def origin() -> Origin | None:
     file = PGDATA / ORIGIN
     return json.loads(file.read_text()) if file.exists() else None
@@ -45,6 +54,14 @@ def is_promoted(host: str | None = None) -> bool:
         return False
 
 
+def failure_in(log: Iterable[str]) -> Failure:
+    lines = [line for line in log if "not accepting connections" not in line and "Hot standby mode" not in line]
+    message = "PostgreSQL has stopped:\n" + "".join(lines[-12:]).rstrip()
+    if record := re.search(r'Tablespace/CREATE: (\d+) "(/.*)"', message):  # in the form of pg_waldump, which is not translated
+        return MissingTablespace(message, record[1], record[2])
+    return Failure(message)
+
+
 @contextlib.contextmanager
 def private_server(data: pathlib.Path, **parameters: str) -> Iterator[str]:
     """Yields the directory of the server's socket once it accepts writes."""
@@ -56,7 +73,7 @@ def private_server(data: pathlib.Path, **parameters: str) -> Iterator[str]:
         parameters = {
             "listen_addresses": "", "unix_socket_directories": host, "hba_file": f"{host}/hba", "ident_file": os.devnull,
             "archive_mode": "off", "synchronous_standby_names": "", "logging_collector": "off", "shared_buffers": "128MB",
-            "statement_timeout": "0", "default_transaction_read_only": "off",
+            "statement_timeout": "0", "default_transaction_read_only": "off", "log_error_verbosity": "default",
             # A hot standby would pause where the origin has raised one of its limits.
             "hot_standby": "off",
             # Subscriptions would take changes from their publishers that the origin has not received.
@@ -69,13 +86,49 @@ def private_server(data: pathlib.Path, **parameters: str) -> Iterator[str]:
             while not is_promoted(host):
                 if process.poll() is not None:
                     log.seek(0)
-                    lines = [line for line in log if "not accepting connections" not in line and "Hot standby mode" not in line]
-                    raise Failure("PostgreSQL has stopped:\n" + "".join(lines[-12:]).rstrip())
+                    raise failure_in(log)
                 time.sleep(0.5)
             yield host
         finally:
             process.send_signal(signal.SIGINT)
             process.wait()
+
+
+def tablespaces_of(data: pathlib.Path) -> pathlib.Path:
+    return data.with_name("restored-tablespaces")  # pgBackRest refuses a place in the data directory
+
+
+@contextlib.contextmanager
+def recovering_server(data: pathlib.Path, **parameters: str) -> Iterator[str]:
+    """Is private_server for WAL that may create tablespaces. Their directories exist only on the origin, so links stand in for them."""
+    links: dict[pathlib.Path, pathlib.Path] = {}
+    with contextlib.ExitStack() as stack:
+        stack.callback(remove_links, data, links)
+        while True:
+            try:
+                host = stack.enter_context(private_server(data, **parameters))
+                break
+            except MissingTablespace as missing:
+                if missing.location in links:
+                    raise
+                directory = tablespaces_of(data) / f"created-{missing.oid}"
+                directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+                missing.location.parent.mkdir(parents=True, exist_ok=True)
+                if missing.location.is_symlink():  # from a restore that was killed
+                    missing.location.unlink()
+                missing.location.symlink_to(directory)
+                links[missing.location] = directory
+        yield host
+
+
+def remove_links(data: pathlib.Path, links: dict[pathlib.Path, pathlib.Path]) -> None:
+    """pgBackRest does not back up a tablespace whose link leads to another link."""
+    for tablespace in (data / "pg_tblspc").iterdir():
+        if tablespace.is_symlink() and (directory := links.get(tablespace.readlink())):
+            tablespace.unlink()
+            tablespace.symlink_to(directory)
+    for link in links:
+        link.unlink()
 
 
 class Replayed(NamedTuple):
@@ -88,7 +141,7 @@ def stanza_options(data: pathlib.Path, chosen: archive.Range) -> list[str]:
 
 
 def fetch_backup(data: pathlib.Path, chosen: archive.Range) -> None:
-    tablespaces = data.with_name("restored-tablespaces")  # pgBackRest refuses a place in the data directory
+    tablespaces = tablespaces_of(data)
     for directory in data, tablespaces:
         shutil.rmtree(directory, ignore_errors=True)
     require_space(f"the volume at {data.parent}", shutil.disk_usage(data.parent).free, chosen.backup["info"]["size"])
@@ -111,7 +164,7 @@ def replay(data: pathlib.Path, chosen: archive.Range, target: str = "recovery_ta
         "recovery_target_timeline": chosen.target_timeline(),
         "wal_keep_size": "64MB",  # for position_of
     }
-    with private_server(data, **parameters) as host, cursor(host) as database:
+    with recovering_server(data, **parameters) as host, cursor(host) as database:
         database.execute(
             "SELECT extract(epoch FROM pg_last_xact_replay_timestamp())::float8, EXISTS (SELECT FROM pg_database WHERE datconnlimit = -2)"
         )

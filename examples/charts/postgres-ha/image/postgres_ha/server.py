@@ -195,7 +195,7 @@ class Server:
             except (psycopg2.Error, *UNAVAILABLE) as error:  # Patroni logs what is down
                 logging.debug("repair: %s", error)
         if patroni.passes("primary"):
-            patroni.hand_over(self.status.refuse_clients, {report["name"]: report["slots"] for report in status.reports()})
+            patroni.hand_over(self.status.refuse_clients, lambda: {report["name"]: report["slots"] for report in status.reports()})
 
     def stop(self) -> None:
         while self.processes:

@@ -65,7 +65,7 @@ def copied_slots() -> int:
     """A copy is temporary, and ends with a promotion, until the slot's consumer has passed the position at which it was made."""
     try:
         with cursor() as database:
-            database.execute("SELECT FROM pg_replication_slots WHERE synced AND NOT temporary")
+            database.execute("SELECT FROM pg_replication_slots WHERE synced AND NOT temporary AND invalidation_reason IS NULL")
             return database.rowcount
     except psycopg2.OperationalError:
         return 0

@@ -1,4 +1,4 @@
-// The program that test containers run: what engine.Fake pretends to run.
+// The program that test containers run: what enginetest.Fake pretends to run.
 package main
 
 import (

@@ -1,0 +1,57 @@
+package upgradenote
+
+// releases lists the minor releases from which a cluster upgrades node by node, and this one, oldest first.
+func releases() []release {
+	return []release{
+		{"1.2.0", 5, from120()},
+		{"2.0.0", 6, nil},
+	}
+}
+
+func from120() []note {
+	return []note{
+		{beforeUpgrade, always, "If the cluster has ever run 0.1.0, run `shoal doctor`. On each node with networks `created by an earlier " +
+			"release`, remove standalone containers from them, drain the node, wait for its tasks to stop, and activate it."},
+		{beforeUpgrade, always, "Every node will [keep the logs of removed tasks](logs.md#retention) for 7 days, also one that was upgraded " +
+			"from 1.1.0 or earlier. To opt out, set `log-retention: 0` in its `/etc/shoal/daemon.yaml`."},
+		{beforeFinalizing, always, "Upgrade the `shoal` command on all computers and in all pipelines. After finalization, the writes and " +
+			"previews of an older one are [refused](reference/api.md#versions-and-unknown-fields). Other programs are not affected."},
+		{beforeUpgrade, hasProvidersWithoutMatch, "**Review the [rules](login.md#rules) of each provider that `shoal provider ls` shows as " +
+			"`unset`, and run `shoal provider update --match first NAME`, or `--match all`.** They have ignored the claims of UserInfo, " +
+			"which can grant access. Until you choose, a login that those claims would give another rule is refused."},
+		{beforeUpgrade, hasLenientGitSources, "Fix the warnings of each Git source from 1.1.0, because its next commit with an unset " +
+			"variable or an undecrypted file is refused. If it reads an override file, name all its files with `shoal git update -c`."},
+		{beforeUpgrade, hasBasicTraefikMode, "The Traefik mode `basic` goes away. The first new leader makes ordinary routes of its active " +
+			"ones, which last until a service's next deploy. After that, labels are read [in full](reference/traefik.md), with middlewares. " +
+			"Preview that with `shoal route settings --traefik-mode full --dry-run`. A site on HTTP stays there until one of its routers " +
+			"names `tls` or an entry point for HTTPS."},
+		{beforeFinalizing, always, "Anonymous volumes and writable bind directories with data become [tracked volumes](storage.md#plain-volumes), " +
+			"which keep their tasks on their nodes. Give a service whose files are only a cache the container label " +
+			"`shoal.volume.on-node-loss=empty`."},
+		{fromThenOn, always, "A [snapshot](rollback-data.md) precedes each new image of a volume's writer, and needs as much space as the " +
+			"volume. To skip one, label it `shoal.volume.deploy-snapshot=false`. Remove `--snapshot` from `app upgrade`, and old " +
+			"`image-update-*` snapshots with `shoal volume snapshot rm`. Until finalization, image updates of services with volumes wait."},
+		{fromThenOn, always, "[Revision numbers](history.md#revision-numbers) can have gaps. A script must read them from `history`, " +
+			"instead of counting. Until finalization, `app rollback --with-data` is refused."},
+		{fromThenOn, always, "An existing volume is [protected from prunes](disk-space.md#dockers-prune-commands) once its tasks have stopped. " +
+			"While its node is in a cluster, `docker system df` omits it, and docker-compose 1 needs `external: true` for it."},
+		{fromThenOn, always, "Replicas stay with their plain volume, and a [second writer](reference/storage.md#one-writer) on the files of a " +
+			"database or of an image's `VOLUME` is refused. Running tasks are not stopped: see `shoal problems`. Mark a volume that " +
+			"several may write to as `shareable`, and remove `--allow-second-writer` from scripts."},
+		{beforeUpgrade, always, "Run `shoal stack config --check` of the new version on your compose files, also those of Git sources. It " +
+			"names what a deploy [now refuses](variables.md), such as an unset variable, with its remedy. Pass `-c` if there is an override file."},
+		{fromThenOn, always, "A deploy without `-c`, `--env-file` or `--profile` uses those of the last one, and variables from the shell " +
+			"stay until `shoal env unset`. It removes the services that have left the files; a script that deploys a part of a stack " +
+			"needs `--prune=false`. Deploy each stack once with all its variables, so that it stores them."},
+		{fromThenOn, always, "A pipeline that writes env files or the files of secrets into a fresh checkout needs " +
+			"[`--trust-checkout`](variables.md#other-checkouts) to change their values."},
+		{fromThenOn, always, "A [short service name](concepts.md) no longer selects a stack only because it has the same services. " +
+			"Deploy the stack once from that directory, or set `name` in the file."},
+		{fromThenOn, always, "A new service without the keys of a server [runs once](reference/compose.md#one-off-services): give a worker " +
+			"that exits with 0 `restart: always`. A deploy that may wait for over 10 minutes, as for a new node, needs `--timeout`."},
+		{fromThenOn, always, "`app upgrade` [keeps the values](apps.md#values-on-upgrade) that it is not given. Add `--reset-values` to a " +
+			"script whose files have all values. To deploy while a registry is down, pass `--resolve-image changed`."},
+		{fromThenOn, always, "A service that 1.1.0 stored with any update setting keeps its explicit `pause` for a bad release. " +
+			"To roll back instead, run `shoal service update --update-failure-action rollback SERVICE`."},
+	}
+}

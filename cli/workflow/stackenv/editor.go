@@ -1,0 +1,18 @@
+package stackenv
+
+import (
+	"context"
+
+	"shoal/api/client"
+	"shoal/dashboard/stackvars"
+)
+
+// Editor is [Prepare] for the dashboard.
+type Editor struct{ Loader Loader }
+
+// Prepare implements pages.VariableEditor.
+func (e Editor) Prepare(ctx context.Context, api *client.Client, edit stackvars.Edit) (stackvars.Deploy, error) {
+	change := Change(edit)
+	d, err := Prepare(ctx, api, e.Loader, change)
+	return stackvars.Deploy{Request: d.Request, Notes: d.Notes, Warnings: d.Warnings, Mask: change.mask()}, err
+}

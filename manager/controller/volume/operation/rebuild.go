@@ -1,0 +1,301 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/volumespec"
+	"shoal/core/volumerpc"
+	"shoal/internal/apierr"
+	"shoal/internal/id"
+	"shoal/manager/plan/query"
+	"shoal/manager/task/binding"
+	"shoal/raftstore/state"
+)
+
+// PlanRebuild prepares a state that was read from a repository. Its records of backups are older
+// than the repository, so retention waits for new backups, and those are verified at once.
+func PlanRebuild(v *state.View) []state.Change {
+	cluster := *v.Cluster()
+	cluster.Rebuilding = true
+	changes := []state.Change{state.Put(&cluster)}
+	for r := range v.BackupRepositories() {
+		next := *r
+		next.Backups, next.Retention = restarted(r.Backups), state.Retention{}
+		changes = append(changes, state.Put(&next))
+		for _, op := range clusterOperations(v, r.Spec.Name) {
+			changes = append(changes, state.Delete(state.KindVolumeOperation, op.ID))
+		}
+	}
+	for p := range v.PersistentVolumes("") {
+		if p.Backups.Series != "" {
+			next := *p
+			next.Backups = restarted(p.Backups)
+			changes = append(changes, state.Put(&next))
+		}
+	}
+	return changes
+}
+
+// restarted keeps what retention and RestoreLost need of a record.
+func restarted(r state.BackupRecord) state.BackupRecord {
+	return state.BackupRecord{
+		Series: r.Series, URL: r.URL, DamagedID: r.DamagedID, DataID: r.DataID, DrillPassed: r.DrillPassed,
+		Verified: r.Verified,
+	}
+}
+
+// Listing is the result of reading a stored repository.
+type Listing struct {
+	repository volumespec.Repository
+	backups    []volumespec.Backup
+	nodeID     string
+	err        error
+}
+
+// ReadRepositories reads all stored repositories for RestoreLost. It fails only if none responds.
+func (c *Controller) ReadRepositories(ctx context.Context, pl *Planner) (listings []Listing, _ error) {
+	var awaited []string
+	for n := range pl.v.AwaitedNodes() {
+		awaited = append(awaited, n.ID)
+	}
+	if len(awaited) > 0 {
+		return nil, apierr.Conflict(`%s may have newer data; if lost for good, run "shoal node rm --force %s"`,
+			binding.AwaitedText(pl.v), strings.Join(awaited, " "))
+	}
+	for r := range pl.v.BackupRepositories() {
+		listings = append(listings, Listing{repository: r.Spec.Repository})
+	}
+	if len(listings) == 0 {
+		return nil, apierr.Conflict(`the cluster has no repository; add it with "shoal volume repository create"`)
+	}
+	var wg sync.WaitGroup
+	for i := range listings {
+		wg.Go(func() {
+			l := &listings[i]
+			request := volumespec.ListBackups{Repository: volumespec.Repository{Name: l.repository.Name}}
+			l.backups, l.nodeID, l.err = c.listBackups(ctx, pl, request, "")
+		})
+	}
+	wg.Wait()
+	if slices.ContainsFunc(listings, func(l Listing) bool { return l.err == nil }) {
+		return listings, nil
+	}
+	return nil, listings[0].err
+}
+
+// isLost reports whether a volume's data is gone. That of a node that is only down is not.
+func isLost(v *state.View, p *state.PersistentVolume) bool {
+	l := p.Location
+	gone := p.Phase == volumespec.Lost || l.ID != "" && l.Driver.Local() && v.Node(l.NodeID) == nil
+	return gone && p.Live() && !id.Valid(p.Replica) // a global service never returns to the volume of a removed node
+}
+
+// RestoreLost plans to restore the built images, and each lost volume from its newest backup.
+// A volume that cannot be restored gets a failed operation, and does not keep the others waiting.
+func (pl *Planner) RestoreLost(listings []Listing) []*state.VolumeOperation {
+	for p := range pl.v.PersistentVolumes("") {
+		isPlanned := slices.ContainsFunc(pl.planned, func(op *state.VolumeOperation) bool { return op.HasVolume(p.ID) })
+		if !isLost(pl.v, p) || p.Operation != "" || isPlanned {
+			continue
+		}
+		backup, err := newestBackup(pl.v, p, listings)
+		if errdefs.IsNotFound(err) && p.BackupAt.IsZero() {
+			continue
+		}
+		if err == nil {
+			err = pl.restoreLost(p, backup)
+		}
+		if err != nil {
+			pl.start(&state.VolumeOperation{Type: typeRestore, Parts: []state.VolumePart{pl.part(p)}, Done: true, Error: err.Error()}, nil)
+		}
+	}
+	r, stateAt := newestState(pl.v, listings)
+	if r != nil {
+		pl.start(&state.VolumeOperation{Type: typeImages, Repository: r}, nil)
+	}
+	pl.start(&state.VolumeOperation{Type: typeRebuild, Result: unknownVolumes(pl.v, listings, stateAt)}, nil)
+	return pl.planned
+}
+
+// unknownVolumes warns of the volumes that were created and backed up after the last backup of the state.
+func unknownVolumes(v *state.View, listings []Listing, stateAt time.Time) (warnings string) {
+	known := map[string]bool{}
+	for p := range v.PersistentVolumes("") {
+		known[lookupName(backupName(v, p))] = true
+	}
+	for _, l := range listings {
+		for _, b := range l.backups {
+			name := lookupName(b.Volume)
+			if v.Cluster().Rebuilding && b.Cluster == v.Cluster().ID && b.TakenAt.After(stateAt) && !known[name] {
+				known[name] = true
+				warnings += fmt.Sprintf(`; warning: volume %s is newer than the restored state, `+
+					`run "shoal volume restore %[1]s --repo %s" before you deploy its stack`, name, l.repository.Name)
+			}
+		}
+	}
+	return warnings
+}
+
+// newestState returns the repository with the newest backup of the cluster's state, or nil, and the time of that backup.
+func newestState(v *state.View, listings []Listing) (found *volumespec.Repository, newest time.Time) {
+	for _, l := range listings {
+		for _, b := range l.backups {
+			if b.Volume == volumespec.ClusterState && b.Cluster == v.Cluster().ID && b.TakenAt.After(newest) {
+				found, newest = &l.repository, b.TakenAt
+			}
+		}
+	}
+	return found, newest
+}
+
+// newestBackup searches all repositories. That of the volume's schedule must be readable.
+func newestBackup(v *state.View, p *state.PersistentVolume, listings []Listing) (newest Located, _ error) {
+	subject, _ := query.VolumeBackups(v, p)
+	foreign := func(b volumespec.Backup) bool { return b.Cluster != "" && b.Cluster != v.Cluster().ID }
+	for _, l := range listings {
+		b, err := selectBackup(v, slices.DeleteFunc(slices.Clone(l.backups), foreign), backupName(v, p), "")
+		if l.repository.Name == subject.Policy.To && (l.err != nil || errdefs.IsConflict(err)) {
+			return newest, apierr.Conflict("repository %s: %v", l.repository.Name, cmp.Or(l.err, err))
+		}
+		if b.TakenAt.After(newest.TakenAt) {
+			newest = Located{Found: found(b, l.backups, l.nodeID), Repository: l.repository}
+		}
+	}
+	if newest.ID == "" {
+		return newest, errdefs.ErrNotFound.WithMessage("no stored repository has a readable backup of it")
+	}
+	return newest, nil
+}
+
+func (pl *Planner) restoreLost(p *state.PersistentVolume, b Located) error {
+	if s := standbyCopy(pl.v, p.ID, standbyComplete); s != nil && pl.v.Node(s.Location.NodeID) != nil && s.TakenAt.After(b.TakenAt) {
+		return fmt.Errorf(`its standby copy is newer than its backup; run "shoal volume promote %s"`, pl.ref(p))
+	}
+	if err := pl.checkUnattended(p, b); err != nil {
+		return err
+	}
+	node := pl.nodeOfGroup(p)
+	if node == "" {
+		d := need{tool: volumerpc.Restic}
+		if n, _ := pl.findTarget(p.Hostname); n != nil {
+			d.prefer = n.ID
+		}
+		for _, member := range group(pl.v, p) {
+			d.copies = append(d.copies, newCopy{volume: member})
+		}
+		d.copies[0].bytes = *cmp.Or(b.Allocated, &b.Bytes)
+		n, err := pl.target("", d)
+		if err != nil {
+			return err
+		}
+		node = n.ID
+	}
+	_, err := pl.Restore(pl.ref(p), volumespec.Restore{Repository: &volumespec.Repository{Name: b.Repository.Name}, Node: node}, b.Found)
+	return err
+}
+
+// checkUnattended refuses a restore that needs a user's decision.
+func (pl *Planner) checkUnattended(p *state.PersistentVolume, b Located) error {
+	restore := fmt.Sprintf("shoal volume restore %s --repo %s", pl.ref(p), b.Repository.Name)
+	record := p.Backups
+	isOfAnother := record.DataID != "" && b.DataID != "" && b.DataID != record.DataID && (b.ScheduleID == "" || b.ScheduleID != record.Series)
+	var doubt string
+	switch {
+	case b.Check.Failed():
+		doubt = "failed verification"
+	case b.Incomplete:
+		doubt = "lacks the other volumes that were captured with it"
+	case isOfAnother:
+		doubt = "is of another volume with this name"
+	}
+	if doubt != "" {
+		return fmt.Errorf(`its newest backup %s %s; choose one from "shoal volume backups --repo %s", and run "%s --backup %s"`,
+			b.ID, doubt, b.Repository.Name, restore, cmp.Or(record.Verified.ID, "ID"))
+	}
+	others, err := pl.restoredWith(p, volumespec.Restore{Repository: &b.Repository}, b.Found)
+	for _, m := range others {
+		if m.volume.Location.ID != "" && !isLost(pl.v, m.volume) {
+			return fmt.Errorf(`its backup belongs with that of volume %s, which is not lost; "%s" restores both, and --only just this one`, m.ref, restore)
+		}
+	}
+	return err
+}
+
+// nodeOfGroup returns the node that has or is about to get a volume that shares a task with p, or "".
+func (pl *Planner) nodeOfGroup(p *state.PersistentVolume) string {
+	members := group(pl.v, p)
+	shares := func(other *state.PersistentVolume) bool {
+		return other != nil && other.Live() && other.Location.Driver.Local() &&
+			slices.ContainsFunc(members, func(m *state.PersistentVolume) bool { return related(pl.v, m, other) })
+	}
+	for _, op := range pl.inProgress() {
+		if op.Type == typeRestore && shares(pl.v.PersistentVolume(op.Parts[0].VolumeID)) {
+			return op.Parts[0].To.NodeID
+		}
+	}
+	for other := range pl.v.PersistentVolumes("") {
+		if pl.v.Node(other.Location.NodeID) != nil && shares(other) {
+			return other.Location.NodeID
+		}
+	}
+	return ""
+}
+
+// isStranded reports whether a volume would be lost if its node, which is down, were removed.
+func isStranded(v *state.View, p *state.PersistentVolume) bool {
+	isOnDownNode := p.Location.ID != "" && p.Location.Driver.Local() && down(v, p.Location.NodeID)
+	return isOnDownNode && p.Live() && !id.Valid(p.Replica) && !isLost(v, p)
+}
+
+// strandedVolumes warns of the volumes that RestoreLost leaves because their node is only down.
+func strandedVolumes(v *state.View) string {
+	var warnings strings.Builder
+	refsByNode := map[string][]string{}
+	for p := range v.PersistentVolumes("") {
+		switch {
+		case !isStranded(v, p):
+		case !p.BackupAt.IsZero():
+			refsByNode[p.Location.NodeID] = append(refsByNode[p.Location.NodeID], query.VolumeRef(v, p))
+		case len(users(v, p)) > 0:
+			fmt.Fprintf(&warnings, "; warning: volume %s has no known backup, and its node %s is down", query.VolumeRef(v, p), binding.Hostname(v, p))
+		}
+	}
+	for n := range v.Nodes() {
+		if refs := refsByNode[n.ID]; len(refs) > 0 {
+			slices.Sort(refs)
+			fmt.Fprintf(&warnings, `; warning: did not restore %s, because node %s is only down; if it is lost for good, run "%s && shoal volume restore-lost"`,
+				strings.Join(refs, ", "), query.HostnameOf(v, n.ID), query.NodeRemovalCommand(v, n))
+		}
+	}
+	return warnings.String()
+}
+
+// awaitRestores fails if a volume that has a backup is still lost when all restores have ended.
+func (c *Controller) awaitRestores(ctx context.Context, warnings string) (r volumerpc.Result, _ error) {
+	restores := func(op *state.VolumeOperation) bool { return op.Type == typeRestore }
+	c.await(ctx, time.Time{}, func(v *state.View) bool { return !slices.ContainsFunc((&Planner{v: v}).inProgress(), restores) })
+	v := c.config.Store.View()
+	r.Note = "backup schedules are active" + warnings + strandedVolumes(v)
+	for p := range v.PersistentVolumes("") {
+		if !isLost(v, p) {
+			continue
+		}
+		ref := query.VolumeRef(v, p)
+		if !p.BackupAt.IsZero() || slices.ContainsFunc(slices.Collect(v.OperationsOfVolume(p.ID)), restores) {
+			return r, fmt.Errorf(`volume %s is still lost; restore it, or give it up with "shoal volume rebind %[1]s --empty", `+
+				`and run "shoal volume restore-lost" again`, ref)
+		}
+		if len(users(v, p)) > 0 {
+			r.Note += fmt.Sprintf(`; warning: volume %s has no backup, "shoal volume rebind %[1]s --empty" gives it up`, ref)
+		}
+	}
+	return r, nil
+}

@@ -1,0 +1,51 @@
+package orchestrator
+
+import (
+	"path"
+	"slices"
+
+	"shoal/api/runspec"
+	"shoal/core/taskstate"
+	"shoal/manager/task/binding"
+	"shoal/raftstore/state"
+)
+
+// usedBinds returns the host directories that a new task would have created, but
+// that earlier tasks of its slot have used. An empty one on another node would
+// silently replace their data.
+func (p *planner) usedBinds(s *slot, revision uint64) (sources []string) {
+	r := p.view.Revision(p.svc.ID, revision)
+	if r == nil || r.Run == nil || p.svc.Spec.Mode.Replicated == nil {
+		return nil
+	}
+	for _, m := range r.Spec.TaskTemplate.ContainerSpec.Mounts {
+		created := slices.Contains(r.Run.Binds, runspec.Bind{Target: path.Clean(m.Target)})
+		if created && slices.ContainsFunc(slices.Concat(s.tasks, s.others), func(t *state.Task) bool { return p.hasUsed(t, m.Source) }) {
+			sources = append(sources, m.Source)
+		}
+	}
+	return sources
+}
+
+// hasUsed reports whether t, or a task that it replaced, has had data in a bind mount that does not tie it to a node.
+// Until nodes report their data, every directory that a task has started with counts.
+func (p *planner) hasUsed(t *state.Task, source string) bool {
+	if name := binding.DirectoryName(path.Clean(source)); binding.HasVolume(p.view, name) {
+		return binding.IsOnEveryNode(p.view, name)
+	}
+	if slices.Contains(t.UsedBinds, source) || slices.Contains(t.UsedBinds, path.Clean(source)) {
+		return true
+	}
+	if binding.ReportsStorage(p.view, t.NodeID) {
+		return false
+	}
+	if t.Status.ContainerID == "" || t.Status.State < taskstate.Starting || t.Status.State == taskstate.Rejected {
+		return false
+	}
+	for _, m := range p.specOf(t.Revision).TaskTemplate.ContainerSpec.Mounts {
+		if path.Clean(m.Source) == path.Clean(source) {
+			return true
+		}
+	}
+	return false
+}
