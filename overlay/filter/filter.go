@@ -38,11 +38,13 @@ type Filter struct {
 	firewallChanged atomic.Bool // see FirewallChanged
 
 	// mu is held while the rules change. It guards ports, want and clean for ResetUDPFlows.
-	mu    sync.Mutex
-	want  Want
-	clean bool   // the kernel has what want says, as far as is known
-	made  uint32 // generation of the ruleset after our last transaction; 0: unknown
-	print print  // of the table when it was last known to be good; nil: not taken yet
+	mu   sync.Mutex
+	want Want
+	// flowsOf is the last Want whose ended connections were reset. It lags behind want while transactions fail.
+	flowsOf Want
+	clean   bool   // the kernel has what want says, as far as is known
+	made    uint32 // generation of the ruleset after our last transaction; 0: unknown
+	print   print  // of the table when it was last known to be good; nil: not taken yet
 }
 
 // New returns a Filter of the network namespace of this process.
@@ -94,7 +96,8 @@ func (f *Filter) Apply(w Want) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	f.flows.doom(ended(old, w), ended(w, old))
+	f.flows.doom(ended(f.flowsOf, w), ended(w, f.flowsOf))
+	f.flowsOf = w
 	if redirectsUDP(before, after) {
 		wakeup.Send(f.udpChanged)
 	}

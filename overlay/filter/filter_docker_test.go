@@ -309,9 +309,9 @@ func TestOpenConnectionsOutliveEveryChangeButTheirEnd(t *testing.T) {
 		t.Errorf("new connections go to %v", backends)
 	}
 	w.Known = slices.DeleteFunc(slices.Clone(w.Known), func(a netip.Addr) bool { return a == netip.MustParseAddr("10.252.1.3") })
-	f.want = both()
-	f.want.VIPs, f.want.Ports = w.VIPs, w.Ports
-	apply(t, f, w) // b2 is dead
+	f.want = w // b2 is dead, and the first transaction fails
+	f.clean = false
+	apply(t, f, w)
 	if n, _, err := f.flows.forget(doomed.forget); n == 0 || err != nil {
 		t.Errorf("%d connections forgotten: %v", n, err)
 	}
