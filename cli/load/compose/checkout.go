@@ -40,6 +40,23 @@ func withIDs(known []string, limit int, ids ...string) []string {
 	return all[max(0, len(all)-limit):]
 }
 
+// withCheckout adds an ID to known. The first half of the list has the earliest checkouts and those that have deployed
+// again, and only the second half is dropped from, so that a pipeline's fresh directories do not displace a laptop's.
+func withCheckout(known []string, id string) []string {
+	const lasting = maxCheckouts / 2
+	all := slices.Clone(known)
+	switch i := slices.Index(all, id); {
+	case i < 0:
+		all = append(all, id)
+	case i >= lasting:
+		all = slices.Insert(slices.Delete(all, i, i+1), 0, id)
+	}
+	if len(all) > maxCheckouts {
+		all = slices.Delete(all, lasting, lasting+1)
+	}
+	return all
+}
+
 // recordCheckout adds this directory to the inputs, and those files with values that were read from it.
 func (m *memory) recordCheckout(o Options, out *stackspec.Inputs) {
 	out.Checkouts = m.stored.Checkouts
@@ -61,7 +78,7 @@ func (m *memory) recordCheckout(o Options, out *stackspec.Inputs) {
 			ids = append(ids, m.fileID(name))
 		}
 	}
-	out.Checkouts = withIDs(out.Checkouts, maxCheckouts, localID(m.dir))
+	out.Checkouts = withCheckout(out.Checkouts, localID(m.dir))
 	out.Trusted = withIDs(out.Trusted, maxTrustedFiles, ids...)
 }
 
