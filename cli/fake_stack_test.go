@@ -47,6 +47,8 @@ func (f *fakeServer) serveStacks(w http.ResponseWriter, r *http.Request, path st
 		refuse(w, http.StatusNotFound, "stack "+name+" not found")
 	case what == "revisions":
 		write(w, st.revisions)
+	case what == "rollback" && len(st.revisions) == 0:
+		refuse(w, http.StatusConflict, "stack "+name+" has no revisions")
 	case what == "rollback":
 		to := max(len(st.revisions)-2, 0)
 		if n, err := strconv.Atoi(r.URL.Query().Get("to")); err == nil {
