@@ -25,7 +25,7 @@ type ServiceSpec struct {
 	// RegistryAuth is an X-Registry-Auth value; "" keeps the stored one. It is
 	// secret and never part of a response. Outside a stack, send the header instead.
 	RegistryAuth string `json:",omitempty"`
-	// DefaultFailureAction is set by a manager that fills in UpdateConfig.FailureAction.
+	// Deprecated: DefaultFailureAction has no effect. Leave UpdateConfig.FailureAction empty for the default.
 	DefaultFailureAction bool `json:"-"`
 }
 

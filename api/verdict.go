@@ -27,7 +27,7 @@ const (
 	VerdictPending VerdictState = "pending"
 	VerdictPassed  VerdictState = "passed"
 	VerdictFailed  VerdictState = "failed"
-	// VerdictRegressed follows VerdictPassed. The version stays until a user rolls it back.
+	// VerdictRegressed follows VerdictPassed. The version stays until a user rolls it back, unless its update was automatic.
 	VerdictRegressed VerdictState = "regressed"
 )
 

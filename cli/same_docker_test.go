@@ -35,7 +35,7 @@ func TestPostsWhatTheDockerCommandPosts(t *testing.T) {
 	} {
 		t.Run(line, func(t *testing.T) {
 			docker, shoal := both(t, line)
-			omitDefaultFailureActions(docker)
+			omitUpdateDefaults(docker)
 			if diff := cmp.Diff(docker, shoal); diff != "" {
 				t.Errorf("spec (-docker +shoal):\n%s", diff)
 			}
@@ -43,12 +43,14 @@ func TestPostsWhatTheDockerCommandPosts(t *testing.T) {
 	}
 }
 
-// omitDefaultFailureActions applies the one intended difference: shoal leaves this default
-// to the managers, who store the same value and record that no user has chosen it.
-func omitDefaultFailureActions(spec swarm.ServiceSpec) {
+// omitUpdateDefaults applies the one intended difference: shoal leaves the order and the failure action to the managers.
+func omitUpdateDefaults(spec swarm.ServiceSpec) {
 	for _, config := range []*swarm.UpdateConfig{spec.UpdateConfig, spec.RollbackConfig} {
 		if config != nil && config.FailureAction == swarm.UpdateFailureActionPause {
 			config.FailureAction = ""
+		}
+		if config != nil && config.Order == swarm.UpdateOrderStopFirst {
+			config.Order = ""
 		}
 	}
 }

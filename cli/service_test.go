@@ -105,7 +105,7 @@ func TestCreateTakesEveryFlag(t *testing.T) {
 		},
 		Mode:           swarm.ServiceMode{Replicated: &swarm.ReplicatedService{Replicas: &n}},
 		UpdateConfig:   &swarm.UpdateConfig{Delay: 2 * time.Second, Monitor: 5 * time.Second, Order: "start-first"},
-		RollbackConfig: &swarm.UpdateConfig{Parallelism: 1, Monitor: 5 * time.Second, MaxFailureRatio: 0.5, Order: "stop-first"},
+		RollbackConfig: &swarm.UpdateConfig{Parallelism: 1, Monitor: 5 * time.Second, MaxFailureRatio: 0.5},
 		EndpointSpec: &swarm.EndpointSpec{Mode: "vip", Ports: []swarm.PortConfig{
 			{Protocol: "udp", TargetPort: 53, PublishedPort: 53, PublishMode: "host"}, {Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "ingress"},
 		}},

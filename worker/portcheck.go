@@ -9,10 +9,12 @@ import (
 	"net/netip"
 	"slices"
 
+	ingressapi "shoal/api/ingress"
 	"shoal/core/assignment"
 	"shoal/internal/apierr"
 	"shoal/worker/ingress"
 	"shoal/worker/probe"
+	"shoal/worker/usage"
 )
 
 func changesServices(down assignment.Down) bool {
@@ -75,11 +77,44 @@ func (w *Worker) dialAsProxy(ctx context.Context, to netip.AddrPort) (net.Conn, 
 	return conn, nil
 }
 
-func (w *Worker) sendRequest(ctx context.Context, to netip.Addr, r assignment.RouteRequest) assignment.Response {
-	return probe.CheckRoutes(ctx, w.dialAsProxy, to, r)
+func (w *Worker) routeClient() probe.RouteClient {
+	return probe.RouteClient{Dial: w.dialAsProxy, Routes: w.routesOf}
 }
 
-// CheckRoutes tells a manager how a task of this node responds on the paths of its routes.
+func (w *Worker) routesOf(host string) (routes []ingressapi.Route) {
+	k := w.network.Known()
+	if k == nil {
+		return nil
+	}
+	for _, s := range k.Services {
+		for _, r := range s.Routes {
+			if r.Host == host {
+				routes = append(routes, r)
+			}
+		}
+	}
+	return routes
+}
+
+// checkListeners returns whether a task listens on each port.
+func (w *Worker) checkListeners(taskID string, ports []uint16) (responses []assignment.Response, _ error) {
+	containers := w.held.containers()
+	i := slices.IndexFunc(containers, func(c usage.Container) bool { return c.TaskID == taskID })
+	if i < 0 {
+		return nil, apierr.NotFound("task", taskID)
+	}
+	sockets := probe.ListenersOf(containers[i].PID)
+	for _, port := range ports {
+		response := assignment.NoResponse
+		if probe.Listens(sockets, port) {
+			response = assignment.Listening
+		}
+		responses = append(responses, response)
+	}
+	return responses, nil
+}
+
+// CheckRoutes tells a manager how a task of this node responds on the paths of its routes, or on its published ports.
 func (w *Worker) CheckRoutes(_ http.ResponseWriter, r *http.Request) ([]assignment.Response, error) {
 	const maxBytes = 1 << 20
 	var check assignment.RouteCheck
@@ -89,6 +124,9 @@ func (w *Worker) CheckRoutes(_ http.ResponseWriter, r *http.Request) ([]assignme
 	if len(check.Requests) > assignment.MaxRouteRequests {
 		return nil, apierr.Invalid("route check: more than %d requests", assignment.MaxRouteRequests)
 	}
+	if len(check.Ports) > 0 {
+		return w.checkListeners(check.TaskID, check.Ports)
+	}
 	var task assignment.Endpoint
 	if k := w.network.Known(); k != nil {
 		task = k.Endpoints[check.TaskID]
@@ -97,5 +135,5 @@ func (w *Worker) CheckRoutes(_ http.ResponseWriter, r *http.Request) ([]assignme
 	if i < 0 || task.NodeID != w.cfg.NodeID || w.plane == nil {
 		return nil, apierr.NotFound("task", check.TaskID)
 	}
-	return probe.SampleRoutes(r.Context(), w.dialAsProxy, task.Mesh[i], check), nil
+	return w.routeClient().Sample(r.Context(), task.Mesh[i], check), nil
 }

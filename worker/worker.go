@@ -187,7 +187,7 @@ func New(cfg Config) (*Worker, error) {
 		Network: w.network, Report: w.report, OnEngine: w.onEngine,
 		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure, Sockets: cfg.Sockets,
 		TaskVolumes: w.newTaskVolumes(fileDir), NodeAddr: w.nodeAddr, Leases: w.openLeases(), DialMesh: dialMesh,
-		SendRequest: w.sendRequest, SaveLog: w.saveLog,
+		SendRequest: w.routeClient().Get, SaveLog: w.saveLog,
 		ImageVolumes: w.imageVolumes(), FetchMissing: w.fetchMissing(),
 		Offline: os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
 		Log:     cfg.Log, Registerer: cfg.Registerer,

@@ -90,7 +90,7 @@ type UpdateServiceOptions struct {
 	RegistryAuthFrom string
 	// Rollback is "previous" to restore the previous spec instead.
 	Rollback string
-	// SetsFailureAction marks UpdateConfig.FailureAction as the user's choice, even if it equals the stored default.
+	// Deprecated: SetsFailureAction has no effect. Every failure action in a spec is the user's choice.
 	SetsFailureAction bool
 }
 
@@ -98,7 +98,6 @@ type UpdateServiceOptions struct {
 // Extensions that are nil in spec keep their values.
 func (c *Client) UpdateService(ctx context.Context, ref string, version swarm.Version, spec api.ServiceSpec, o UpdateServiceOptions) (swarm.ServiceUpdateResponse, error) {
 	query := params{"version": version.String(), "registryAuthFrom": o.RegistryAuthFrom, "rollback": o.Rollback}
-	query["sets-failure-action"] = optional(o.SetsFailureAction)
 	var updated swarm.ServiceUpdateResponse
 	err := c.sendSpec(ctx, "/services/"+url.PathEscape(ref)+"/update"+query.encode(), spec, &updated)
 	return updated, err

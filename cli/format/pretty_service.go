@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -106,7 +107,7 @@ func prettyUpdate(p func(string, ...any), title, order string, u *swarm.UpdateCo
 	if u.Monitor > 0 {
 		p(" Monitoring Period: %s", u.Monitor)
 	}
-	p(" Max failure ratio: %v\n %s%s", u.MaxFailureRatio, order, u.Order)
+	p(" Max failure ratio: %v\n %s%s", u.MaxFailureRatio, order, cmp.Or(u.Order, "start-first where possible"))
 }
 
 func prettyContainer(p func(string, ...any), c *swarm.ContainerSpec) {

@@ -69,6 +69,8 @@ type Task struct {
 	// NewRelease says that the task must accept connections on all ports of its routes. Otherwise a port
 	// that has never worked only delays it, so that a restarted task still serves its other ports.
 	NewRelease bool `json:"newRelease,omitempty"`
+	// MustListen are published TCP ports on which the previous version has listened. The task is not ready before it does too.
+	MustListen []uint16 `json:"mustListen,omitempty"`
 	// CheckEarly says that the task replaces one that has run, so that its health check need not wait for an interval.
 	CheckEarly bool `json:"checkEarly,omitempty"`
 	// Hold says that the image must not be pulled yet: other nodes are asking its

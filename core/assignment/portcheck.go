@@ -7,13 +7,15 @@ import (
 	"shoal/api/ingress"
 )
 
-// PortCheck is a port of a route that a task must accept connections on.
+// PortCheck is a port that a task must accept connections on.
 type PortCheck struct {
 	Port uint16
 	// FormerPort is where proxies reach the outdated tasks of an update; 0: none.
 	FormerPort uint16
 	// Timeout is 0 unless the user has set one.
 	Timeout time.Duration
+	// Published means that it is a published port instead. Only the task's sockets are read, because it may speak any protocol.
+	Published bool
 }
 
 // PortChecks returns a check for each port of the routes, unless one of that port's routes turns it off.

@@ -11,9 +11,9 @@ import (
 
 func TestPortChecks(t *testing.T) {
 	for routes, want := range map[string]string{
-		"a.test:80 b.test:80,port_check=10m c.test:81":        "[{80 0 10m0s} {81 0 0s}]",
-		"a.test:80 b.test:80,port_check=off c.test:81":        "[{81 0 0s}]",
-		"a.test,redirect=/b moved.test:80,port_check=on":      "[{80 8080 0s}]",
+		"a.test:80 b.test:80,port_check=10m c.test:81":        "[{80 0 10m0s false} {81 0 0s false}]",
+		"a.test:80 b.test:80,port_check=off c.test:81":        "[{81 0 0s false}]",
+		"a.test,redirect=/b moved.test:80,port_check=on":      "[{80 8080 0s false}]",
 		"a.test:80,port_check=false b.test:81,port_check=off": "[]",
 	} {
 		s := assignment.Service{FormerPorts: map[string]uint16{"moved.test": 8080}}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -11,8 +12,11 @@ import (
 	"shoal/api/ingress"
 )
 
-// RouteCheckPath is where a node takes a RouteCheck from a manager. It returns a Response for each request.
+// RouteCheckPath is where a node takes a RouteCheck from a manager. It returns a Response for each request or port.
 const RouteCheckPath = "/rpc/route-check"
+
+// RouteCheckName is the user agent of the cluster's own requests, and their user behind a login.
+const RouteCheckName = "shoal-port-check"
 
 // MaxRouteRequests limits the routes of a service whose paths are requested.
 const MaxRouteRequests = 8
@@ -22,6 +26,8 @@ type RouteCheck struct {
 	TaskID   string         `json:"taskID"`
 	Requests []RouteRequest `json:"requests"`
 	Timeout  time.Duration  `json:"timeout"`
+	// Ports replace Requests. The response is Listening or NoResponse, and the node makes no connection.
+	Ports []uint16 `json:"ports,omitempty"`
 }
 
 // RouteRequest is a GET request for the path of a route, as a proxy would forward it.
@@ -32,6 +38,26 @@ type RouteRequest struct {
 	Host     string           `json:"host,omitempty"`
 	Path     string           `json:"path"`
 	Headers  []ingress.Header `json:"headers,omitempty"`
+	// Scope is nil if the targets of redirects cannot be mapped to paths of the task.
+	Scope *RouteScope `json:"scope,omitempty"`
+	// HasLogin means that the route authenticates visitors, so the application may refuse the request's made-up user.
+	HasLogin bool `json:"hasLogin,omitempty"`
+	// MustExist means that the previous version has responded with a 2xx status.
+	MustExist bool `json:"mustExist,omitempty"`
+}
+
+// RouteScope has the URLs of a route as visitors see them. Redirects are followed within it.
+type RouteScope struct {
+	Host   string `json:"host"` // of the route, so it may be a wildcard
+	Prefix string `json:"prefix,omitempty"`
+	Exact  bool   `json:"exact,omitempty"`
+	Secure bool   `json:"secure,omitempty"`
+}
+
+// Accepts reports whether a version that responds like this is fit for visitors.
+func (r RouteRequest) Accepts(got Response) bool {
+	isGone := got == http.StatusNotFound || got == http.StatusForbidden && !r.HasLogin
+	return got.Works() && (!isGone || !r.MustExist)
 }
 
 // Response is an HTTP status, or one of these constants.
@@ -42,10 +68,17 @@ const (
 	NoResponse Response = -1
 	// TruncatedResponse has a good status, but its connection closed before the end of the body.
 	TruncatedResponse Response = -2
+	// RedirectLoop means that the redirects within a route do not end.
+	RedirectLoop Response = -3
+	// Listening is the response for an open port.
+	Listening Response = http.StatusOK
 )
 
 // Works accepts client errors and redirects, because the request has no credentials and its path may not exist.
 func (r Response) Works() bool { return r > 0 && r < http.StatusInternalServerError }
+
+// Succeeds reports whether r is a 2xx status.
+func (r Response) Succeeds() bool { return r >= http.StatusOK && r < http.StatusMultipleChoices }
 
 // MayBeStarting reports whether programs, or the web servers in front of them, respond like this while they start.
 func (r Response) MayBeStarting() bool {
@@ -54,13 +87,16 @@ func (r Response) MayBeStarting() bool {
 
 // Describe says what the request has got.
 func (r RouteRequest) Describe(got Response) string {
-	if got == NoResponse {
-		return fmt.Sprintf("GET %s%s gets no response", r.Host, r.Path)
+	outcome := fmt.Sprintf("gets the status %d", got)
+	switch {
+	case got == NoResponse:
+		outcome = "gets no response"
+	case got == TruncatedResponse:
+		outcome = "gets a truncated response"
+	case got == RedirectLoop:
+		outcome = "is redirected in a loop"
 	}
-	if got == TruncatedResponse {
-		return fmt.Sprintf("GET %s%s gets a truncated response", r.Host, r.Path)
-	}
-	return fmt.Sprintf("GET %s%s gets the status %d", r.Host, r.Path, got)
+	return fmt.Sprintf("GET %s%s %s", r.Host, r.Path, outcome)
 }
 
 // RouteRequests returns the requests for the routes that accept GET and have a port check.
@@ -94,10 +130,33 @@ func requestFor(r ingress.Route) RouteRequest {
 		{Name: "X-Forwarded-For", Value: client},
 		{Name: "X-Real-Ip", Value: client},
 	}
-	return RouteRequest{
-		Match: r.Match(), Port: r.Port, Protocol: r.Protocol, Host: host, Path: cmp.Or(r.Rewrite, r.Path, "/"),
-		Headers: slices.Concat(forwarded, r.Headers, r.SetHeaders, r.AddHeaders),
+	if prefix := strings.TrimSuffix(r.Path, "/"); r.Rewrite == "/" && prefix != "" {
+		forwarded = append(forwarded, ingress.Header{Name: "X-Forwarded-Prefix", Value: (&url.URL{Path: prefix}).EscapedPath()})
 	}
+	request := RouteRequest{
+		Match: r.Match(), Port: r.Port, Protocol: r.Protocol, Host: host, Path: cmp.Or(r.Rewrite, r.Path, "/"),
+		Headers:  slices.Concat(forwarded, r.Headers, r.SetHeaders, r.AddHeaders, loginHeaders(r)),
+		HasLogin: r.Authenticates(),
+	}
+	if len(r.RewritePatterns)+len(r.RedirectPatterns) == 0 {
+		request.Scope = &RouteScope{Host: r.Host, Prefix: r.Path, Exact: r.Exact, Secure: r.TLS != ingress.TLSOff}
+	}
+	return request
+}
+
+// loginHeaders stand in for those that every visitor has after the login of a route.
+func loginHeaders(r ingress.Route) (headers []ingress.Header) {
+	for _, name := range r.AuthHeaders {
+		value := RouteCheckName
+		if strings.Contains(strings.ToLower(name), "mail") {
+			value += "@shoal.invalid"
+		}
+		headers = append(headers, ingress.Header{Name: name, Value: value})
+	}
+	if r.ClientCA != "" {
+		headers = append(headers, ingress.Header{Name: "X-Forwarded-Client-Subject", Value: "CN=" + RouteCheckName})
+	}
+	return headers
 }
 
 // Expectation names the routes on which starting tasks must respond before they are ready.
@@ -105,6 +164,8 @@ type Expectation struct {
 	// Matches are for the new tasks of an update, from Revision on; 0: there is none.
 	Revision uint64   `json:"revision,omitempty"`
 	Matches  []string `json:"matches,omitempty"`
+	// Found are the Matches on which the previous version has responded with a 2xx status.
+	Found []string `json:"found,omitempty"`
 	// WarmUp are the routes on which a 503 delays any task for a limited time.
 	WarmUp []string `json:"warmUp,omitempty"`
 }
@@ -116,7 +177,7 @@ func (s Service) ExpectedRequests(revision uint64) []RouteRequest {
 	if !isOfUpdate {
 		return nil
 	}
-	return s.requestsFor(s.Expected.Matches)
+	return RequireFound(s.requestsFor(s.Expected.Matches), s.Expected.Found)
 }
 
 // WarmUpRequests returns the requests to which a starting task may respond with 503 to say that it is not ready.
@@ -136,6 +197,14 @@ func (s Service) requestsFor(matches []string) []RouteRequest {
 		if slices.Contains(matches, r.Match) {
 			requests = append(requests, r)
 		}
+	}
+	return requests
+}
+
+// RequireFound sets MustExist in the requests whose Match is among found, and returns them.
+func RequireFound(requests []RouteRequest, found []string) []RouteRequest {
+	for i, r := range requests {
+		requests[i].MustExist = slices.Contains(found, r.Match)
 	}
 	return requests
 }

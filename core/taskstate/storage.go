@@ -5,7 +5,7 @@ type Storage struct {
 	// Database names the database whose port the image exposes, or is empty.
 	Database string      `json:"database,omitempty"`
 	Mounts   []DataMount `json:"mounts,omitempty"`
-	// Unwritten is the target of a database's mount that has no data yet. It may get some when the task stops, as with Redis.
+	// Unwritten is the target of a private mount that has no data yet. It may get some when the task stops, as with Redis.
 	Unwritten string `json:"unwritten,omitempty"`
 	// Remote are the sources of its writable bind mounts that are on a network file system.
 	Remote []string `json:"remote,omitempty"`

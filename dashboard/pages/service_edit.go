@@ -30,7 +30,7 @@ type editPlan struct {
 
 func editAction(s overview.Service, service api.Service) action {
 	limits := limitsOf(service.Spec.TaskTemplate)
-	a := action{
+	return action{
 		ID: "edit", Label: "Edit", Title: "Change the image, variables or limits of " + s.Name, Text: "Empty fields change nothing.",
 		Command: command("service", "update", s.Name) + " ", HasPlan: true, Preview: objectPath("services", s.Name, "variables"),
 		Fields: []field{
@@ -41,13 +41,6 @@ func editAction(s overview.Service, service api.Service) action {
 			{Name: "cpus", Label: "CPU limit", Type: "text", Flag: "--limit-cpu ", Optional: true, Placeholder: "such as 0.5", Hint: limitHint(limits.NanoCPUs, cpus)},
 		},
 	}
-	if !isJob(s) {
-		a.Fields = append(a.Fields, field{
-			Name: "rollback", Label: "Roll back if the update fails", Type: "checkbox", Value: "--update-failure-action=rollback", Checked: true,
-			Hint: "It fails if its tasks crash or fail their checks, or if its routes respond worse than before.",
-		})
-	}
-	return a
 }
 
 func limitsOf(task swarm.TaskSpec) swarm.Limit {
@@ -151,11 +144,6 @@ func editedSpec(r request, spec swarm.ServiceSpec) (_ swarm.ServiceSpec, err err
 			return spec, apierr.Invalid("invalid image %.200q: use a name such as nginx:1.27", image)
 		}
 		container.Image = image
-	}
-	if r.FormValue("rollback") != "" {
-		update := *cmp.Or(spec.UpdateConfig, &swarm.UpdateConfig{Parallelism: 1})
-		update.FailureAction = swarm.UpdateFailureActionRollback
-		spec.UpdateConfig = &update
 	}
 	container.Env, err = editedVariables(container.Env, r.lines("set"), r.lines("unset"))
 	return spec, err

@@ -30,6 +30,13 @@ var events = []event{
 	// Without a timeout, shoal waits for minutes, as it must for a server that is only slow.
 	{name: "no-listener", weight: 1, plan: withFlags(deploys(broken(noListener)), "--timeout", "20s")},
 	{name: "wrong-port", weight: 1, plan: deploys(wrongRoutePort)},
+	{name: "not-found", weight: 1, plan: deploys(broken(notFound))},
+	{name: "redirect-loop", weight: 1, plan: deploys(broken(loops))},
+	{name: "bad-login", weight: 1, plan: deploys(broken(badLogin))},
+
+	{name: "release-db", weight: 1, plan: withDatabase(deploys(newVersion))},
+	{name: "not-found-db", weight: 1, plan: withDatabase(deploys(broken(notFound)))},
+	{name: "bad-login-db", weight: 1, plan: withDatabase(deploys(broken(badLogin)))},
 }
 
 // edit changes a service in the user's files.
@@ -46,7 +53,8 @@ func deploys(edits ...edit) func(*planner, role) step {
 			p.history = append(p.history, next)
 			clear(p.scaled)
 		}
-		return step{command: deployCommand(), files: &next, isBad: !next.works()}
+		hasWrongRoute := next.service(r).RoutePort != next.service(r).Port
+		return step{command: deployCommand(), files: &next, isBad: !next.works(), servesBadly: hasWrongRoute}
 	}
 }
 
@@ -59,6 +67,18 @@ func withFlags(plan func(*planner, role) step, flags ...string) func(*planner, r
 	return func(p *planner, r role) step {
 		s := plan(p, r)
 		s.command = append(s.command, flags...)
+		return s
+	}
+}
+
+// withDatabase has the same deploy restart the database.
+func withDatabase(plan func(*planner, role) step) func(*planner, role) step {
+	return func(p *planner, r role) step {
+		s := plan(p, r)
+		s.files.Database = p.number
+		if !s.isBad {
+			p.history[len(p.history)-1] = *s.files
+		}
 		return s
 	}
 }

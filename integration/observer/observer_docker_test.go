@@ -24,9 +24,9 @@ const (
 	firstDatabasePort = 15432
 	// shortSeed is the seed of CI. Its events are fixed, so that a longer table takes none of them away.
 	shortSeed = 1
-	// shortScript needs the port check, the wait for open requests, the held requests of an
-	// update and a rename, and the rollback of a route and a mounted file.
-	shortScript = "release:app crash-allow:web loopback:app rename:web rollback:web"
+	// shortScript needs the port check, the wait for open requests, old tasks that serve during an update and
+	// a rename, a check that follows redirects, and the rollback of a route and a mounted file.
+	shortScript = "release:app crash-allow:web loopback:app bad-login:web rename:web rollback:web"
 )
 
 func TestObserver(t *testing.T) {

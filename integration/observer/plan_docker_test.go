@@ -26,6 +26,9 @@ const (
 	crash      fault = "crash" // for nginx, a typo in its configuration
 	loopback   fault = "loopback"
 	noListener fault = "no listener"
+	notFound   fault = "not found"
+	loops      fault = "redirect loop"
+	badLogin   fault = "error behind a redirect"
 )
 
 // service is what the user's files say about a routed service. The templates read the exported fields.
@@ -45,7 +48,11 @@ type service struct {
 func (s service) works() bool { return s.Fault == "" && s.RoutePort == s.Port }
 
 // release is one state of the user's files.
-type release struct{ Web, App service }
+type release struct {
+	Web, App service
+	// Database is a version, whose change restarts the database.
+	Database int
+}
 
 func (r *release) service(which role) *service {
 	if which == web {
@@ -69,6 +76,8 @@ type step struct {
 	files *release
 	// isBad is set if the command must fail.
 	isBad bool
+	// servesBadly is set for a bad step that visitors meet, because it starts no task that could be checked first.
+	servesBadly bool
 	// before must be served after a failure, and after must be served after exit code 0.
 	before, after release
 }

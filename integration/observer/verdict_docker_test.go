@@ -43,6 +43,8 @@ var verdicts = []verdict{
 	{promise: "after exit code 0, the new version responds at once", applies: succeeded, check: servesNew},
 	{promise: "exit code 0 means that no request failed", applies: succeeded, check: lostNothing},
 	{promise: "after a failure, the old version responds at once, with its route and files", applies: failed, check: servesOld},
+	{promise: "no request fails during a bad release that can be detected before it serves", applies: isDetectable, check: lostNothing},
+	{promise: "no request waits during such a release", applies: isDetectable, check: heldNothing},
 	{promise: "a failure loses no request from before or after the command", applies: failed, check: lostOnlyMeanwhile},
 	{promise: "the database accepts writes and has every acknowledged row", applies: always, check: keptRows},
 	{promise: "a good change raises no problem", applies: isGood, check: raisedNothing},
@@ -66,6 +68,8 @@ func isGood(o observation) bool    { return !o.isBad }
 func isBad(o observation) bool     { return o.isBad }
 func succeeded(o observation) bool { return o.exitCode == 0 }
 func failed(o observation) bool    { return o.exitCode != 0 }
+
+func isDetectable(o observation) bool { return o.isBad && !o.servesBadly }
 
 func wantSuccess(o observation) error {
 	if failed(o) {
@@ -99,6 +103,18 @@ func raisedNothing(o observation) error {
 }
 
 func lostNothing(o observation) error { return noneFailed(o.requests) }
+
+// heldNothing allows for a busy machine. A request that waits for a verdict takes at least 10 s.
+func heldNothing(o observation) error {
+	const heldTime = 9 * time.Second
+	var held []string
+	for _, r := range o.requests {
+		if r.kind == "request" && r.ended.Sub(r.began) >= heldTime {
+			held = append(held, r.String())
+		}
+	}
+	return summarize(held, len(o.requests))
+}
 
 func lostOnlyMeanwhile(o observation) error {
 	// A request that began just before the command may reach the proxy after its change.

@@ -116,6 +116,9 @@ func (r *referee) step() {
 		if n, ok := e.New.(*state.Node); ok {
 			r.judgeDown(e.Old, n)
 		}
+		if s, ok := e.New.(*state.Service); ok {
+			r.disks.noteService(s)
+		}
 	}
 	if o := r.world.watcher; o != nil {
 		o.happen(events)

@@ -228,8 +228,8 @@ func seen(t *state.Task) time.Time {
 
 // order holds a change of a task against the others of its slot, of other revisions.
 func (b *books) order(r *rollout, before, t *state.Task, events []state.Event) error {
-	first := cmp.Or(update.Config(r.service).Order, swarm.UpdateOrderStopFirst) == swarm.UpdateOrderStartFirst &&
-		len(r.service.Spec.TaskTemplate.ContainerSpec.Mounts) == 0
+	stopsFirst := cmp.Or(update.Config(r.service).Order, swarm.UpdateOrderStopFirst) == swarm.UpdateOrderStopFirst
+	first := !stopsFirst && len(r.service.Spec.TaskTemplate.ContainerSpec.Mounts) == 0 // with a volume, I19 decides
 	for _, o := range b.slots[slotOf(t)] {
 		if o.Revision == t.Revision || o.Moves != "" || t.Moves != "" {
 			continue
@@ -242,7 +242,7 @@ func (b *books) order(r *rollout, before, t *state.Task, events []state.Event) e
 		switch {
 		case first && b.serves(before) && t.Desired > taskstate.Complete && o.Revision == r.service.Revision && o.Desired <= taskstate.Running && o.Status.State < taskstate.Running:
 			return fmt.Errorf("I11: task %s of %s is to stop before %s runs", t.ID, r.service.Spec.Name, o.ID)
-		case !first && before.Desired == taskstate.Ready && t.Desired == taskstate.Running && b.serves(o):
+		case stopsFirst && before.Desired == taskstate.Ready && t.Desired == taskstate.Running && b.serves(o):
 			return fmt.Errorf("I11: task %s of %s is to run before %s is to stop", t.ID, r.service.Spec.Name, o.ID)
 		}
 	}

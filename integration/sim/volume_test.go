@@ -13,6 +13,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/core/assignment"
 	"shoal/core/taskstate"
+	"shoal/raftstore/state"
 )
 
 // disks records where each slot has written, as seen by the machines and not by the managers.
@@ -20,9 +21,18 @@ type disks struct {
 	mu        sync.Mutex
 	wroteOn   map[string]string // node ID by slot
 	abandoned map[string]bool   // node IDs whose data an operator has given up
+	shared    map[string]bool   // IDs of services that have had several replicas, whose updates may overlap
 }
 
-func newDisks() *disks { return &disks{wroteOn: map[string]string{}, abandoned: map[string]bool{}} }
+func newDisks() *disks {
+	return &disks{wroteOn: map[string]string{}, abandoned: map[string]bool{}, shared: map[string]bool{}}
+}
+
+func (d *disks) noteService(s *state.Service) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.shared[s.ID] = d.shared[s.ID] || s.Spec.Mode.Replicated != nil && s.Replicas() > 1
+}
 
 func volumeMounts(name string) []mount.Mount {
 	return []mount.Mount{{Type: mount.TypeVolume, Source: name + "-data", Target: "/data"}}
@@ -42,13 +52,14 @@ func (d *disks) started(nodeID string, t *job, tasks map[string]*job) error {
 	if slot == "" {
 		return nil
 	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	for _, o := range tasks {
-		if o != t && !o.misreported && o.writer() == slot {
+		mayOverlap := d.shared[t.ServiceID] && o.Revision != t.Revision
+		if o != t && !o.misreported && !mayOverlap && o.writer() == slot {
 			return fmt.Errorf("I19: tasks %s and %s of %s write to one volume", o.ID, t.ID, slot)
 		}
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	if before := d.wroteOn[slot]; t.Slot > 0 && before != "" && before != nodeID && !d.abandoned[before] {
 		return fmt.Errorf("I18: task %s of %s starts on node %s without its data on node %s", t.ID, slot, nodeID, before)
 	}

@@ -183,6 +183,8 @@ func (c *cluster) checkResponses() {
 		ignored = append(ignored, "Addresses") // its tasks listed an IPv6 address on the IPv4 ingress network
 	case "1.0.0":
 		ignored = append(ignored, "Routes") // those from Traefik's labels are migrated into the spec
+	case "1.2.0":
+		ignored = append(ignored, "FailureAction") // a pause that nobody chose is removed
 	}
 	for _, r := range Responses() {
 		if c.Level < r.Level {

@@ -44,7 +44,7 @@ func (a *API) inspectService(w http.ResponseWriter, r *http.Request, v *state.Vi
 	out := query.PresentService(s)
 	out.UpdateStatus = query.JobUpdateStatus(v, s)
 	if defaults {
-		out.Spec = query.InsertDefaults(out.Spec)
+		out.Spec = query.InsertDefaults(out.Spec, s.Routed())
 	}
 	return writeJSON(w, query.WithVerdict(v, s, out))
 }

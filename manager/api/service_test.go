@@ -313,7 +313,9 @@ func TestInsertDefaults(t *testing.T) {
 	want.TaskTemplate.ContainerSpec = &container
 	want.TaskTemplate.Resources, want.TaskTemplate.Placement = &swarm.ResourceRequirements{}, &swarm.Placement{}
 	want.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: "any", Delay: new(5 * time.Second), MaxAttempts: new(uint64(0))}
-	want.UpdateConfig, want.RollbackConfig = update, update
+	want.RollbackConfig = update
+	want.UpdateConfig = new(*update)
+	want.UpdateConfig.FailureAction = "rollback"
 	if diff := cmp.Diff(want, got.Spec); diff != "" {
 		t.Errorf("spec with defaults (-want +got):\n%s", diff)
 	}

@@ -84,9 +84,6 @@ func parseUpdate(r *http.Request, u *control.ServiceUpdate) (err error) {
 	if u.Spec.RegistryAuth, err = registryAuth(r); err != nil {
 		return err
 	}
-	if u.SetsFailureAction, err = boolParam(r, "sets-failure-action"); err != nil {
-		return err
-	}
 	params := r.URL.Query()
 	switch u.AuthFrom = params.Get("registryAuthFrom"); u.AuthFrom {
 	case "", swarm.RegistryAuthFromSpec, swarm.RegistryAuthFromPreviousSpec:

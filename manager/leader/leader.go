@@ -116,7 +116,7 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 		"failover":       failover.Run,
 		"backups":        operations.RunRepositories,
 		"rollouts":       promoter.Controller{Store: store, Usage: c.Usage, Log: log}.Run,
-		"verdicts":       promoter.Judge{Store: store, Usage: c.Usage, CheckRoutes: routeChecks(handlers.Nodes), Log: log}.Run,
+		"verdicts":       promoter.Monitor{Store: store, Usage: c.Usage, CheckRoutes: routeChecks(handlers.Nodes), Log: log}.Run,
 		"autoscaler":     scaler.Run,
 		"encryption":     encryption.Controller{Store: store, Paths: pathReports(handlers.Nodes), Log: log}.Run,
 		"certificates":   certificate.New(certificate.Config{Store: store, Log: log}).Run,

@@ -41,7 +41,7 @@ func (s *Service) Routed() bool { return s != nil && len(s.ActiveRoutes) > 0 }
 // Proxied reports whether the proxies connect to the tasks of s, which may be nil.
 func (s *Service) Proxied() bool { return s != nil && len(s.ActiveRoutes)+len(s.AuthPorts) > 0 }
 
-// MissedPortCheck reports whether t is a new task that has not listened on the port of a route in time. It keeps running.
+// MissedPortCheck reports whether t is a new task that has not listened on a port in time. It keeps running.
 func (t *Task) MissedPortCheck() bool {
 	return t.Desired <= taskstate.Complete && t.Status.State == taskstate.Starting && t.Status.Reason == taskstate.ReasonPortTimeout
 }

@@ -80,7 +80,7 @@ type Service struct {
 	Stopped bool `json:",omitempty"`
 	// Trial is nil after a rollback, and until the first update of a service without routes.
 	Trial *UpdateTrial `json:",omitempty"`
-	// DefaultFailureAction means that no user has chosen the pause in Spec.UpdateConfig.
+	// DefaultFailureAction was set by 1.2.0 if no user had chosen the pause in Spec.UpdateConfig. Only the migration reads it.
 	DefaultFailureAction bool `json:",omitempty"`
 	// LostProtections are the logins and allow lists that automatic rollbacks have removed.
 	LostProtections []LostProtection `json:",omitempty"`

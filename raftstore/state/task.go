@@ -50,8 +50,12 @@ type Task struct {
 	// UsedBinds are the sources of bind mounts that earlier tasks of the slot have used,
 	// and that a node must therefore not create empty.
 	UsedBinds []string `json:",omitempty"`
-	// Unwritten is taskstate.Storage.Unwritten, in the form that the name of a volume has it.
+	// Unwritten is taskstate.Storage.Unwritten of a database, in the form that the name of a volume has it.
 	Unwritten string `json:",omitempty" level:"6"`
+	// HasEmptyVolume means that the task has not written to a VOLUME of its image yet.
+	HasEmptyVolume bool `json:",omitempty" level:"6"`
+	// TakesRoom means that it was placed in the room of the task that it replaces, which must stop first.
+	TakesRoom bool `json:",omitempty" level:"6"`
 	// RunningSince is the index from which a task with Networks runs with its current addresses.
 	RunningSince uint64 `json:",omitempty"`
 	// SteadySince is the earlier UpdatedAt if the last status has only confirmed a provisional one, counted a kill

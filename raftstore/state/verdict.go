@@ -2,18 +2,23 @@ package state
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/ingress"
 	"shoal/core/assignment"
 )
 
 // KindVerdict is the kind of Verdict.
 const KindVerdict Kind = "verdict"
 
-// UpdateTrial identifies the version of a service that the leader judges.
+// BaselineLevel is the feature level from which verdicts have Found and Ports.
+const BaselineLevel = 6
+
+// UpdateTrial identifies the version of a service that the leader evaluates.
 type UpdateTrial struct {
 	// Revision introduced the version, and Previous is the one that it replaced; 0: it is the first.
 	Revision uint64
@@ -31,14 +36,19 @@ type Verdict struct {
 	Result   api.Verdict
 	Baseline Baseline `json:",omitzero"`
 	// Working are the routes on which the last good version has responded, by their Match. They
-	// are the next baseline if the service sleeps then.
+	// are the next baseline if no task can be asked then. Found are those with a 2xx status.
 	Working []string `json:",omitempty"`
+	Found   []string `json:",omitempty" level:"6"`
 }
 
 // Baseline is how the previous version behaved just before an update.
 type Baseline struct {
 	// Routes are those on whose path it responded without a server error, by their Match.
 	Routes []string `json:",omitempty"`
+	// Found are the Routes with a 2xx status.
+	Found []string `json:",omitempty" level:"6"`
+	// Ports are the targets of published TCP ports on which it listened.
+	Ports []uint16 `json:",omitempty" level:"6"`
 	// Total are all its requests that proxies remember, and Recent those of usage.RecentWindow.
 	Total, Recent RequestCount `json:",omitzero"`
 	Stalled       uint64       `json:",omitempty"`
@@ -96,6 +106,7 @@ func (v *View) NextVerdict(s *Service) *Verdict {
 	next := &Verdict{ServiceID: s.ID, Result: api.Verdict{Revision: t.Revision, Previous: t.Previous, State: api.VerdictPending, StartedAt: t.StartedAt}}
 	if stored != nil {
 		next.Working = stored.Working
+		next.Found = stored.Found
 	}
 	if isRetry := stored != nil && stored.Result.Revision == t.Revision; isRetry && !t.Accepted {
 		next.Baseline = stored.Baseline
@@ -118,8 +129,45 @@ func (v *View) FailVerdict(s *Service, reason api.VerdictReason, message string,
 }
 
 // ComparesResponses reports whether the version of s must respond as well as its predecessor.
-func (s *Service) ComparesResponses() bool {
-	return s.Routed() && s.Trial != nil && s.Trial.Previous != 0 && !s.Trial.Accepted
+func (s *Service) ComparesResponses() bool { return s.Routed() && s.hasPredecessor() }
+
+// ComparesPorts reports whether the version of s must listen on the published ports on which its predecessor did.
+func (s *Service) ComparesPorts() bool { return s.hasPredecessor() && len(s.PublishedTargets()) > 0 }
+
+func (s *Service) hasPredecessor() bool {
+	return s.Trial != nil && s.Trial.Previous != 0 && !s.Trial.Accepted
+}
+
+func (s *Service) ignoresFailures() bool {
+	return s.Spec.UpdateConfig != nil && s.Spec.UpdateConfig.FailureAction == swarm.UpdateFailureActionContinue
+}
+
+// PublishedTargets returns the container's side of the first published TCP ports, except those that have a route.
+func (s *Service) PublishedTargets() (ports []uint16) {
+	const maxPorts = 32
+	if s.Spec.EndpointSpec == nil {
+		return nil
+	}
+	for _, p := range s.Spec.EndpointSpec.Ports {
+		target := uint16(p.TargetPort) //nolint:gosec // admission bounds it
+		isRouted := slices.ContainsFunc(s.ActiveRoutes, func(r ingress.Route) bool { return r.Port == target })
+		if p.Protocol == swarm.PortConfigProtocolTCP && !isRouted && !slices.Contains(ports, target) && len(ports) < maxPorts {
+			ports = append(ports, target)
+		}
+	}
+	return ports
+}
+
+// ExpectedPorts returns the published ports on which a task of s must listen before it is ready, by a verdict, which may be nil.
+func (s *Service) ExpectedPorts(r *Verdict, t *Task) []uint16 {
+	isOfUpdate := s.hasPredecessor() && r.IsAbout(s.Trial) && t.Revision >= s.Trial.Revision
+	if !isOfUpdate || s.ignoresFailures() {
+		return nil
+	}
+	if isUndecided := r.Result.Is(api.VerdictPending) || r.Result.Is(api.VerdictFailed); !isUndecided {
+		return nil
+	}
+	return r.Baseline.Ports
 }
 
 // Expectation returns what the starting tasks of s must serve by a verdict, which may be nil.
@@ -130,7 +178,6 @@ func (s *Service) Expectation(r *Verdict) *assignment.Expectation {
 		expected.Revision = s.Trial.Revision
 	}
 	hasPassed := isOfVersion && (r.Result.Is(api.VerdictPassed) || r.Result.Is(api.VerdictRegressed))
-	ignoresFailures := s.Spec.UpdateConfig != nil && s.Spec.UpdateConfig.FailureAction == swarm.UpdateFailureActionContinue
 	switch {
 	case s.Trial == nil && r == nil:
 		return nil
@@ -140,8 +187,9 @@ func (s *Service) Expectation(r *Verdict) *assignment.Expectation {
 		for _, request := range assignment.RouteRequests(s.ActiveRoutes) {
 			expected.WarmUp = append(expected.WarmUp, request.Match)
 		}
-	case isOfVersion && s.ComparesResponses() && !ignoresFailures:
+	case isOfVersion && s.ComparesResponses() && !s.ignoresFailures():
 		expected.Matches = r.Baseline.Routes
+		expected.Found = r.Baseline.Found
 	}
 	return expected
 }

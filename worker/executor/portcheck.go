@@ -13,7 +13,6 @@ import (
 
 	"shoal/core/assignment"
 	"shoal/core/taskstate"
-	"shoal/internal/host/hostinfo"
 	"shoal/overlay"
 	"shoal/worker/engine"
 	"shoal/worker/probe"
@@ -80,7 +79,7 @@ func (e *Executor) syncPortCheck(ctx context.Context, m *member) {
 // canCheckPorts is false while a health check or startup probe runs, whose time does not count.
 func (m *member) canCheckPorts() bool {
 	isWanted := m.task.Desired < taskstate.Shutdown && !m.status.State.Terminal()
-	isReachable := running(m.container) && m.owner.meshAddr().IsValid()
+	isReachable := running(m.container) && (m.owner.meshAddr().IsValid() || len(m.task.PortChecks) == 0)
 	if !isWanted || !isReachable {
 		return false
 	}
@@ -91,7 +90,7 @@ func (m *member) canCheckPorts() bool {
 
 // uncheckedPorts returns the ports that must still accept a connection.
 func (m *member) uncheckedPorts() (pending []assignment.PortCheck) {
-	if len(m.task.PortChecks) == 0 || new(hooksOf(m.task)).HasReadinessProbe() {
+	if len(m.task.PortChecks)+len(m.task.MustListen) == 0 || new(hooksOf(m.task)).HasReadinessProbe() {
 		return nil
 	}
 	for _, c := range m.task.PortChecks {
@@ -102,15 +101,24 @@ func (m *member) uncheckedPorts() (pending []assignment.PortCheck) {
 			pending = append(pending, c)
 		}
 	}
+	for _, port := range m.task.MustListen {
+		if m.isFirstStart() && !slices.Contains(m.ports.passed, port) {
+			pending = append(pending, assignment.PortCheck{Port: port, Published: true})
+		}
+	}
 	return pending
 }
 
 // expectedRequests returns those that must work before the task is ready for the first time.
 func (m *member) expectedRequests() []assignment.RouteRequest {
-	if m.status.State >= taskstate.Running || m.owner.isRestartedLocally() {
+	if !m.isFirstStart() {
 		return nil
 	}
 	return m.task.Requests
+}
+
+func (m *member) isFirstStart() bool {
+	return m.status.State < taskstate.Running && !m.owner.isRestartedLocally()
 }
 
 func sameRequest(a, b assignment.RouteRequest) bool { return reflect.DeepEqual(a, b) }
@@ -150,10 +158,10 @@ func (e *Executor) startPortCheck(ctx context.Context, m *member, ports []assign
 	started := m.status.State == taskstate.Running
 	check := probe.PortCheck{
 		Ports: ports, Addr: m.owner.meshAddr(), Started: started,
-		Replacement: !started && !m.task.NewRelease, Published: m.task.PublishedPorts,
+		Replacement: !started && !m.task.NewRelease && len(m.task.MustListen) == 0, Published: m.task.PublishedPorts,
 		Stateful: hasWritableMount(assigned), NewVolumes: newVolumes(assigned), Requests: m.expectedRequests(), Send: e.cfg.SendRequest,
 		Dial:      func(ctx context.Context, to netip.AddrPort) error { return e.cfg.DialMesh(ctx, assigned, to) },
-		Listeners: func() []netip.AddrPort { return listenersOf(pid) },
+		Listeners: func() []netip.AddrPort { return probe.ListenersOf(pid) },
 	}
 	if !started && !m.owner.isRestartedLocally() {
 		check.WarmUp = assigned.WarmUp
@@ -172,14 +180,6 @@ func (e *Executor) startPortCheck(ctx context.Context, m *member, ports []assign
 		})
 		return nil
 	})
-}
-
-func listenersOf(pid int) (addrs []netip.AddrPort) {
-	sockets, _ := hostinfo.ListenersOf(pid, "tcp") // it fails if the process has exited, which the engine reports
-	for _, s := range sockets {
-		addrs = append(addrs, s.Addr)
-	}
-	return addrs
 }
 
 // observePorts decides about a task that has passed its health check and its probes. A closed port keeps

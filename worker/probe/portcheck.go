@@ -16,9 +16,10 @@ import (
 	"shoal/core/assignment"
 	"shoal/core/taskstate"
 	"shoal/internal/backoff"
+	"shoal/internal/host/hostinfo"
 )
 
-// This file waits until a task accepts connections on the ports of its routes, and responds where its predecessor did.
+// This file waits until a task accepts connections on the ports of its routes, and listens and responds where its predecessor did.
 //
 // It never gives up and stops nothing. It only reports when the time has run out, and managers
 // decide whether that fails an update.
@@ -68,7 +69,7 @@ type PortCheck struct {
 	Send   func(context.Context, netip.Addr, assignment.RouteRequest) assignment.Response
 	// Dial connects as a proxy does, and closes the connection.
 	Dial func(context.Context, netip.AddrPort) error
-	// Listeners returns the listening TCP sockets of the task. They only explain a failure.
+	// Listeners returns the listening TCP sockets of the task.
 	Listeners func() []netip.AddrPort
 }
 
@@ -124,7 +125,7 @@ func (w *wait) dialAll(ctx context.Context) (first error) {
 	isOpen := func(port uint16) bool { return port != 0 && w.dial(ctx, port) == nil }
 	var closed []assignment.PortCheck
 	for _, p := range w.Ports {
-		err := w.dial(ctx, p.Port)
+		err := w.check(ctx, p)
 		if err == nil || isOpen(p.FormerPort) {
 			continue
 		}
@@ -138,6 +139,30 @@ func (w *wait) dialAll(ctx context.Context) (first error) {
 	}
 	w.Ports = closed
 	return first
+}
+
+func (w *wait) check(ctx context.Context, p assignment.PortCheck) error {
+	switch {
+	case !p.Published:
+		return w.dial(ctx, p.Port)
+	case Listens(w.Listeners(), p.Port):
+		return nil
+	}
+	return syscall.ECONNREFUSED
+}
+
+// ListenersOf returns the listening TCP sockets in the network namespace of a process.
+func ListenersOf(pid int) (addrs []netip.AddrPort) {
+	sockets, _ := hostinfo.ListenersOf(pid, "tcp") // it fails if the process has exited, which the engine reports
+	for _, s := range sockets {
+		addrs = append(addrs, s.Addr)
+	}
+	return addrs
+}
+
+// Listens reports whether one of the sockets accepts connections to a port from outside its container.
+func Listens(sockets []netip.AddrPort, port uint16) bool {
+	return slices.ContainsFunc(sockets, func(s netip.AddrPort) bool { return s.Port() == port && !s.Addr().Unmap().IsLoopback() })
 }
 
 func (w *wait) dial(ctx context.Context, port uint16) error {
@@ -162,6 +187,9 @@ func (w *wait) explain(p assignment.PortCheck, err error, now time.Time) {
 		remedy = "make the program listen on 0.0.0.0, or allow more time with the route option port_check"
 	} else {
 		w.elsewhereSince = time.Time{}
+	}
+	if p.Published {
+		remedy = "the previous version listened there; if that is intended, stop publishing the port"
 	}
 	if since, limit := w.timeout(p); now.Sub(since) >= limit && w.partialSince.IsZero() {
 		w.timedOut = true

@@ -41,7 +41,7 @@ func (c PortCheck) awaitResponse(ctx context.Context, request assignment.RouteRe
 		attempt, cancel := context.WithTimeout(ctx, timeout)
 		got := c.Send(attempt, c.Addr, request)
 		cancel()
-		if got.Works() || ctx.Err() != nil {
+		if request.Accepts(got) || ctx.Err() != nil {
 			return
 		}
 		if got != last && reports < maxReports {

@@ -1,14 +1,12 @@
 package probe
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"sync"
 	"time"
 
@@ -17,23 +15,41 @@ import (
 )
 
 const (
-	routeUserAgent = "shoal-port-check"
 	maxHeaderBytes = 1 << 20
 	// The body may be a download or an endless stream.
 	maxBodyBytes = 1 << 20
 	bodyTime     = 100 * time.Millisecond
+	// maxVisitRedirects is where browsers give up.
+	maxVisitRedirects = 20
 )
 
-// RouteDial connects to a task.
-type RouteDial func(context.Context, netip.AddrPort) (net.Conn, error)
+// RouteClient requests the routes of tasks as a proxy would for a visitor.
+type RouteClient struct {
+	// Dial connects to a task.
+	Dial func(context.Context, netip.AddrPort) (net.Conn, error)
+	// Routes returns the routes of all services for a host. Optional.
+	Routes func(host string) []ingress.Route
+}
 
-// CheckRoutes returns the status of one request. It follows no redirect.
-func CheckRoutes(ctx context.Context, dial RouteDial, addr netip.Addr, r assignment.RouteRequest) assignment.Response {
+// Get returns the status of a request, after the redirects within its route.
+func (c RouteClient) Get(ctx context.Context, addr netip.Addr, r assignment.RouteRequest) assignment.Response {
+	v := newVisit(r, c.Routes)
+	for range maxVisitRedirects {
+		status, response := c.send(ctx, addr, r, v.request(addr))
+		if !status.Works() || !v.follow(response) {
+			return status
+		}
+	}
+	return assignment.RedirectLoop
+}
+
+// send returns the response with a closed body, or nil if there is none.
+func (c RouteClient) send(ctx context.Context, addr netip.Addr, r assignment.RouteRequest, request *http.Request) (assignment.Response, *http.Response) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	transport := &http.Transport{
 		DialContext: func(context.Context, string, string) (net.Conn, error) {
-			return dial(ctx, netip.AddrPortFrom(addr, r.Port))
+			return c.Dial(ctx, netip.AddrPortFrom(addr, r.Port))
 		},
 		TLSClientConfig:        &tls.Config{InsecureSkipVerify: true}, // as in the proxy
 		DisableCompression:     true,
@@ -45,18 +61,18 @@ func CheckRoutes(ctx context.Context, dial RouteDial, addr netip.Addr, r assignm
 	transport.Protocols.SetHTTP1(r.Protocol != ingress.H2C)
 	transport.Protocols.SetHTTP2(r.Protocol == ingress.HTTPS)
 	transport.Protocols.SetUnencryptedHTTP2(r.Protocol == ingress.H2C)
-	response, err := transport.RoundTrip(newRouteRequest(addr, r).WithContext(ctx))
+	response, err := transport.RoundTrip(request.WithContext(ctx))
 	if err != nil {
-		return assignment.NoResponse
+		return assignment.NoResponse, nil
 	}
 	defer response.Body.Close()
 	defer time.AfterFunc(bodyTime, cancel).Stop()
 	isUpgrade := response.StatusCode == http.StatusSwitchingProtocols // whose body ignores the context
 	status := assignment.Response(response.StatusCode)
 	if !isUpgrade && breaksOff(response.Body) && ctx.Err() == nil && status.Works() {
-		return assignment.TruncatedResponse
+		return assignment.TruncatedResponse, response
 	}
-	return status
+	return status, response
 }
 
 func breaksOff(body io.Reader) bool {
@@ -64,40 +80,26 @@ func breaksOff(body io.Reader) bool {
 	return err != nil
 }
 
-func newRouteRequest(addr netip.Addr, r assignment.RouteRequest) *http.Request {
-	header := http.Header{"User-Agent": {routeUserAgent}, "Accept": {"*/*"}}
-	for _, h := range r.Headers {
-		header.Set(h.Name, h.Value)
-		if h.Value == "" {
-			header.Del(h.Name)
-		}
-	}
-	target := &url.URL{Scheme: "http", Host: cmp.Or(header.Get("Host"), r.Host, addr.String()), Path: r.Path}
-	if r.Protocol == ingress.HTTPS {
-		target.Scheme = "https"
-	}
-	return &http.Request{Method: http.MethodGet, URL: target, Header: header}
-}
-
-// SampleRoutes returns the usual response to each request of a check.
-func SampleRoutes(ctx context.Context, dial RouteDial, addr netip.Addr, check assignment.RouteCheck) []assignment.Response {
+// Sample returns the usual response to each request of a check.
+func (c RouteClient) Sample(ctx context.Context, addr netip.Addr, check assignment.RouteCheck) []assignment.Response {
 	ctx, cancel := context.WithTimeout(ctx, check.Timeout)
 	defer cancel()
 	responses := make([]assignment.Response, len(check.Requests))
 	var requests sync.WaitGroup
 	for i, r := range check.Requests {
-		requests.Go(func() { responses[i] = bestOfThree(ctx, dial, addr, r) })
+		requests.Go(func() { responses[i] = c.bestOfThree(ctx, addr, r) })
 	}
 	requests.Wait()
 	return responses
 }
 
 // bestOfThree keeps one chance error or success from deciding. The first response of a slow task has to do.
-func bestOfThree(ctx context.Context, dial RouteDial, addr netip.Addr, r assignment.RouteRequest) assignment.Response {
-	first := CheckRoutes(ctx, dial, addr, r)
-	second := CheckRoutes(ctx, dial, addr, r)
-	if first.Works() == second.Works() || ctx.Err() != nil {
+func (c RouteClient) bestOfThree(ctx context.Context, addr netip.Addr, r assignment.RouteRequest) assignment.Response {
+	first := c.Get(ctx, addr, r)
+	second := c.Get(ctx, addr, r)
+	agree := first.Works() == second.Works() && first.Succeeds() == second.Succeeds()
+	if agree || ctx.Err() != nil {
 		return first
 	}
-	return CheckRoutes(ctx, dial, addr, r)
+	return c.Get(ctx, addr, r)
 }

@@ -59,7 +59,7 @@ func (a *Agent) Examine(ctx context.Context, t assignment.Task, containerID stri
 		m.Unchanged = mayBeUnchanged && !hasChangedIn(ctx, c, a.hostPath(m.HostPath)+"/")
 		if hasData {
 			s.Mounts = append(s.Mounts, m)
-		} else if m.Private && s.Database != "" {
+		} else if m.Private {
 			s.Unwritten = target
 		}
 		isComplete = isComplete && hasData && !m.Unchanged

@@ -2,6 +2,7 @@ package service
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/docker/cli/opts"
@@ -135,12 +136,16 @@ func (s *serviceFlags) addPolicies() {
 }
 
 func (s *serviceFlags) addChange(c *changeFlags, kind, done string, actions ...string) {
+	defaultAction := `"pause"`
+	if slices.Contains(actions, "rollback") {
+		defaultAction = `"rollback"`
+	}
 	s.Add(&c.parallelism, "uint", kind+"-parallelism", "Maximum number of tasks "+done+" simultaneously (0: all at once)").Def("1")
 	s.Add(&command.Span{P: &c.delay}, "duration", kind+"-delay", "Delay between one group of tasks and the next (ns|us|ms|s|m|h)").Def("0s")
 	s.Add(&command.Span{P: &c.monitor}, "duration", kind+"-monitor", "Duration after each task "+kind+" to monitor for failure (ns|us|ms|s|m|h)").Def("5s")
-	s.Choice(&c.failureAction, kind+"-failure-action", "Action on "+kind+" failure", actions...).Def(`"pause"`)
+	s.Choice(&c.failureAction, kind+"-failure-action", "Action on "+kind+" failure", actions...).Def(defaultAction)
 	s.Add(&c.maxFailureRatio, "float", kind+"-max-failure-ratio", "Failure rate to tolerate during "+kind+" (0 to 1)").Def("0")
-	s.Choice(&c.order, kind+"-order", "Order of stop and start on "+kind, "start-first", "stop-first").Def(`"stop-first"`)
+	s.Choice(&c.order, kind+"-order", "Order of stop and start on "+kind, "start-first", "stop-first").Def(`"start-first" with a route, else "stop-first"`)
 }
 
 func (s *serviceFlags) addHealth() {

@@ -143,13 +143,13 @@ func (p placementPrefs) has(pref swarm.PlacementPreference) bool {
 }
 
 // apply changes an update or rollback configuration, made with Swarm's
-// defaults when the service has none. Managers fill in the failure action, so they know that nobody chose it.
+// defaults when the service has none. The order and the failure action stay empty, so managers know that nobody chose them.
 func (c *changeFlags) apply(f *command.Flags, kind string, config **swarm.UpdateConfig) {
 	if !f.Changed(kind+"-parallelism", kind+"-delay", kind+"-monitor", kind+"-failure-action", kind+"-max-failure-ratio", kind+"-order") {
 		return
 	}
 	if *config == nil {
-		*config = &swarm.UpdateConfig{Parallelism: 1, Monitor: 5 * time.Second, Order: "stop-first"}
+		*config = &swarm.UpdateConfig{Parallelism: 1, Monitor: 5 * time.Second}
 	}
 	u := **config
 	if f.Changed(kind + "-parallelism") {

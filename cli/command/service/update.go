@@ -113,7 +113,7 @@ func updateService(ctx context.Context, s *command.Shell, apiClient *client.Clie
 	if err != nil {
 		return nil, err
 	}
-	o := client.UpdateServiceOptions{SetsFailureAction: u.Changed("update-failure-action")}
+	var o client.UpdateServiceOptions
 	var warning string
 	if u.rollback {
 		o.Rollback = "previous"

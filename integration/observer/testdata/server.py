@@ -12,7 +12,24 @@ class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def do_GET(self):
-        self.respond("ok")
+        fault = os.environ["FAULT"]
+        needs_request_id = os.environ["VERSION"] != "0"
+        if self.path == "/login" or (needs_request_id and "X-Request-Id" not in self.headers):
+            self.send_error(500)
+        elif fault == "not found":
+            self.send_error(404)
+        elif fault == "redirect loop":
+            self.redirect("/")
+        elif fault == "error behind a redirect":
+            self.redirect("/login")
+        else:
+            self.respond("ok")
+
+    def redirect(self, path):
+        self.send_response(302)
+        self.send_header("Location", path)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
 
     def do_POST(self):
         """Responds to /upload/SECONDS with the body's checksum, after that time."""

@@ -53,7 +53,9 @@ func (o *observer) deployedByStack(s *state.Service, started time.Time) bool {
 }
 
 func (o *observer) stack(old, s *state.Stack) {
-	hasFailed := s.Phase == stackspec.Failed || s.Phase == stackspec.RollingBack && old.Phase == stackspec.Deploying
+	isRegression := old.Phase == stackspec.Deployed && query.Deref(o.view.StackRevision(s.Name, old.Revision)).Outcome == stackspec.RolledBack
+	isUndone := s.Phase == stackspec.RollingBack && (old.Phase == stackspec.Deploying || isRegression)
+	hasFailed := s.Phase == stackspec.Failed || isUndone
 	if old.Phase == s.Phase || !hasFailed && s.Phase != stackspec.Deployed || o.view.Release(s.Name) != nil {
 		return
 	}

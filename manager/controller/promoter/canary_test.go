@@ -58,15 +58,15 @@ func (r *release) second(weight int) (s sample) {
 	return s
 }
 
-// step judges every second, as the controller does, until the step ends.
-func (r *release) step(weight int) (v verdict, took time.Duration) {
+// step evaluates every second, as the controller does, until the step ends.
+func (r *release) step(weight int) (v stepResult, took time.Duration) {
 	w := windowAt(weight)
-	for v.failure == "" && took < patience*rollout.DefaultHold && (took < rollout.DefaultHold || v.doubt != "") {
+	for v.decision != fail && took < patience*rollout.DefaultHold && (took < rollout.DefaultHold || v.decision == wait) {
 		took += time.Second
 		s := r.second(weight)
 		s.at = time.Time{}.Add(took)
 		w.add(s)
-		v = w.judge()
+		v = w.evaluate()
 	}
 	return v, took
 }
@@ -78,10 +78,10 @@ func TestHealthyReleasesAreNotAborted(t *testing.T) {
 		r := newRelease(seed)
 		first, _ := r.step(5)
 		second, _ := r.step(25)
-		if failure := first.failure + second.failure; failure != "" {
+		if worst := max(first.decision, second.decision); worst == fail {
 			aborted++
-			t.Logf("seed %d: %s", seed, failure)
-		} else if first.doubt+second.doubt != "" {
+			t.Logf("seed %d: %+v, %+v", seed, first, second)
+		} else if worst == wait {
 			paused++
 		}
 	}
@@ -99,9 +99,9 @@ func TestBadReleasesAreAborted(t *testing.T) {
 			r := newRelease(seed)
 			r.rate, r.old, r.canary = 300, behavior{0.001, 20 * time.Millisecond}, bad
 			switch v, took := r.step(5); {
-			case v == verdict{}:
+			case v == stepResult{}:
 				passed++
-			case strings.Contains(v.failure, want) && took <= rollout.DefaultHold:
+			case v.decision == fail && strings.Contains(v.message, want) && took <= rollout.DefaultHold:
 				withinHold++
 			}
 		}
@@ -122,7 +122,7 @@ func TestFailureAfterALongWaitIsNoticed(t *testing.T) {
 	}
 	run(10_000, 0)
 	run(30, 20)
-	if v := w.judge(); v.failure == "" || len(w.samples) > maxSamples {
+	if v := w.evaluate(); v.decision != fail || len(w.samples) > maxSamples {
 		t.Errorf("got %+v from %d samples", v, len(w.samples))
 	}
 }
@@ -153,7 +153,7 @@ func TestNoAbortToAnOldVersionThatServesNothing(t *testing.T) {
 		for range 10 {
 			w.add(sample{canary: usage.Counts{Requests: 100, Failures: 10}})
 		}
-		if v := w.judge(); (v.failure != "") != aborts || v == (verdict{}) {
+		if v := w.evaluate(); (v.decision == fail) != aborts || v == (stepResult{}) {
 			t.Errorf("at %d%%: got %+v", weight, v)
 		}
 	}

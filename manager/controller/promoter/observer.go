@@ -21,59 +21,35 @@ const (
 	requestTimeout  = 10 * time.Second
 )
 
-// suspicion is a sign that a version is bad. The zero value is none.
-type suspicion struct {
-	reason    api.VerdictReason
-	message   string
-	isCertain bool // it is more than chance
-	// It was first seen at since, and has been confirmed until seenAt.
-	since, seenAt time.Time
-}
-
-// following dates s as the next observation after previous.
-func (s suspicion) following(previous suspicion, now time.Time) suspicion {
-	if s.reason != "" {
-		s.since = cmp.Or(previous.since, now)
-		s.seenAt = now
-	}
-	return s
-}
-
-// suspended keeps s without counting the time since it was last seen.
-func (s suspicion) suspended(now time.Time) suspicion {
-	if s.reason != "" {
-		s.since = s.since.Add(now.Sub(s.seenAt))
-		s.seenAt = now
-	}
-	return s
-}
-
-// evidence is what an observer has found. It is immutable.
-type evidence struct {
+// observations are what an observer has found. They are immutable.
+type observations struct {
 	baseline state.Baseline
 	// traffic is about the requests of clients, and path about those of the observer.
-	traffic, path suspicion
+	traffic, path health
 	// askingSince is set while the observer waits for a response.
 	askingSince                 time.Time
 	trafficWarning, pathWarning string
 	failedRounds                int
 	lastFailure                 string
-	working                     []string // see state.Verdict
-	probation                   probation
+	working, found              []string // see state.Verdict
+	// oldFailure describes a request of the baseline that the old version fails now, as of oldAskedAt.
+	oldFailure string
+	oldAskedAt time.Time
+	regression regressionWatch
 }
 
-// observer collects the evidence about one trial of a routed service.
+// observer sends the requests for one update of a service.
 type observer struct {
-	Judge
+	Monitor
 	proxies   proxyCache
 	serviceID string
 	trial     state.UpdateTrial
-	latest    atomic.Pointer[evidence] // nil before the first round
+	latest    atomic.Pointer[observations] // nil before the first round
 	stop      context.CancelFunc
 }
 
 func (o *observer) run(ctx context.Context) {
-	var e evidence
+	var e observations
 	for {
 		v := o.Store.View()
 		s := v.Service(o.serviceID)
@@ -84,12 +60,14 @@ func (o *observer) run(ctx context.Context) {
 		case !v.Verdict(s.ID).IsAbout(s.Trial):
 			e.baseline = o.measure(ctx, v, s)
 			o.latest.Store(new(e))
+		case !s.Routed():
 		case isOpen(v, s):
 			o.observe(ctx, v, s, &e)
+			o.recheckOld(ctx, v, s, &e)
 			o.latest.Store(new(e))
 		default:
 			pause = usage.RecentWindow
-			e.probation = e.probation.add(readTraffic(o.proxies.get(ctx, v, pause/2), v, s), v.Verdict(s.ID).Baseline, time.Now())
+			e.regression = e.regression.add(readTraffic(o.proxies.get(ctx, v, pause/2), v, s), v.Verdict(s.ID).Baseline, time.Now())
 			o.latest.Store(new(e))
 		}
 		if backoff.Pause(ctx, pause) != nil {
@@ -102,46 +80,6 @@ func (o *observer) observes(s *state.Service) bool {
 	return s.Trial != nil && s.Trial.Revision == o.trial.Revision && s.Trial.StartedAt.Equal(o.trial.StartedAt)
 }
 
-// measure returns how the old version behaves. The update waits for it.
-func (o *observer) measure(ctx context.Context, v *state.View, s *state.Service) state.Baseline {
-	pending := v.NextVerdict(s)
-	last := query.Deref(v.Verdict(s.ID))
-	isRetry := last.Result.Revision == s.Trial.Revision
-	if !s.ComparesResponses() || isRetry {
-		return pending.Baseline
-	}
-	t := readTraffic(o.proxies.get(ctx, v, 0), v, s)
-	b := state.Baseline{Total: t.oldTotal, Recent: t.old, Stalled: t.oldStalled}
-	// After a failed update, the old version has not had the traffic of a whole window.
-	wasInterrupted := last.Result.State == api.VerdictFailed || last.Result.InDoubt()
-	if wasInterrupted && time.Since(last.UpdatedAt) < time.Minute && t.old.Failures == 0 && t.old.Requests < last.Baseline.Recent.Requests {
-		b.Recent = last.Baseline.Recent
-	}
-	old := newestReady(v, s, false)
-	if old == nil {
-		followsFailure := s.Trial.Previous != s.PreviousRevision || s.Trial.Previous == last.Result.Previous // which may have replaced the last good task
-		if s.WakesOnConnection() || followsFailure {
-			b.Routes = pending.Working
-		}
-		return b
-	}
-	wanted := requestsFor(v, s)
-	requests := slices.DeleteFunc(assignment.RouteRequests(s.PreviousRoutes), func(r assignment.RouteRequest) bool {
-		return !slices.ContainsFunc(wanted, func(w assignment.RouteRequest) bool { return w.Match == r.Match })
-	})
-	for i, response := range o.ask(ctx, old, requests, baselineTimeout) {
-		switch match := requests[i].Match; {
-		case response.Works():
-			b.Routes = append(b.Routes, match)
-		case slices.Contains(pending.Working, match), ratioOf(t.old).share() > errorMargin:
-			// It is broken now, so its earlier requests are no measure for its successor.
-			b.Total = state.RequestCount{}
-			b.Recent = state.RequestCount{}
-		}
-	}
-	return b
-}
-
 // requestsFor returns none for a service with a readiness probe, which says better what a good response is.
 func requestsFor(v *state.View, s *state.Service) []assignment.RouteRequest {
 	if v.RunOf(s).HasReadinessProbe() {
@@ -152,21 +90,26 @@ func requestsFor(v *state.View, s *state.Service) []assignment.RouteRequest {
 
 // ask returns nothing if the node cannot say.
 func (o *observer) ask(ctx context.Context, t *state.Task, requests []assignment.RouteRequest, timeout time.Duration) []assignment.Response {
-	if len(requests) == 0 {
+	return o.send(ctx, t, assignment.RouteCheck{TaskID: t.ID, Requests: requests, Timeout: timeout})
+}
+
+func (o *observer) send(ctx context.Context, t *state.Task, c assignment.RouteCheck) []assignment.Response {
+	count := len(c.Requests) + len(c.Ports)
+	if count == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout+pollTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout+pollTimeout)
 	defer cancel()
-	responses, err := o.CheckRoutes(ctx, t.NodeID, assignment.RouteCheck{TaskID: t.ID, Requests: requests, Timeout: timeout})
-	if err != nil || len(responses) != len(requests) {
+	responses, err := o.CheckRoutes(ctx, t.NodeID, c)
+	if err != nil || len(responses) != count {
 		o.Log.Debug("failed to check the routes of a task", "task", t.ID, "error", err)
 		return nil
 	}
 	return responses
 }
 
-// observe takes one round during the monitor period of the newest task, and for as long as a suspicion lasts.
-func (o *observer) observe(ctx context.Context, v *state.View, s *state.Service, e *evidence) {
+// observe takes one round during the monitor period of the newest task, and for as long as the version is not healthy.
+func (o *observer) observe(ctx context.Context, v *state.View, s *state.Service, e *observations) {
 	task := newestReady(v, s, true)
 	if isBeingReplaced := task == nil && query.ServiceStatus(v, s).DesiredTasks > 0; isBeingReplaced { // as in a drain
 		e.traffic = e.traffic.suspended(time.Now())
@@ -174,29 +117,29 @@ func (o *observer) observe(ctx context.Context, v *state.View, s *state.Service,
 		return
 	}
 	isFirstRound := o.latest.Load() == nil // of a new leader
-	isSuspect := e.traffic.reason != "" || e.path.reason != ""
-	isDue := task != nil && (isFirstRound || isSuspect || time.Now().Before(monitoredUntil(s, task)))
+	hasFailures := e.traffic.state != healthy || e.path.state != healthy
+	isDue := task != nil && (isFirstRound || hasFailures || time.Now().Before(monitoredUntil(s, task)))
 	if !isDue {
-		e.traffic = suspicion{}
-		e.path = suspicion{}
+		e.traffic = health{}
+		e.path = health{}
 		return
 	}
 	baseline := v.Verdict(s.ID).Baseline
 	t := readTraffic(o.proxies.get(ctx, v, 0), v, s)
 	e.trafficWarning = t.warning()
-	var found suspicion
+	var found health
 	if comparesTraffic(v, s) {
 		found = t.compare(baseline)
 	}
 	if stored := v.VerdictOf(s); isFirstRound && stored.InDoubt() && baseline.Recent.Requests > 0 {
-		e.traffic = suspicion{reason: stored.Reason, message: stored.Message}
+		e.traffic = health{state: degraded, reason: stored.Reason, message: stored.Message}
 	}
-	// Only requests that succeed end a suspicion. Their proxy may have stopped reporting.
-	if found.reason == "" && successes(t.updated) < doubtRequests {
-		found = suspicion{reason: e.traffic.reason, message: e.traffic.message}
+	// Only requests that succeed make it healthy again. Their proxy may have stopped reporting.
+	if found.state == healthy && successes(t.updated) < degradedRequests {
+		found = health{state: min(e.traffic.state, degraded), reason: e.traffic.reason, message: e.traffic.message}
 	}
 	e.traffic = found.following(e.traffic, time.Now())
-	o.requestPaths(ctx, task, requestsFor(v, s), baseline, e)
+	o.requestPaths(ctx, task, assignment.RequireFound(requestsFor(v, s), baseline.Found), baseline, e)
 }
 
 // comparesTraffic leaves a canary to the limits of its strategy. Before a blue-green switch, there are only testers.
@@ -208,7 +151,7 @@ func isChecked(s *state.Service) bool {
 	return s.ComparesResponses() && len(assignment.Service{Routes: s.ActiveRoutes}.PortChecks()) > 0
 }
 
-func (o *observer) requestPaths(ctx context.Context, t *state.Task, requests []assignment.RouteRequest, b state.Baseline, e *evidence) {
+func (o *observer) requestPaths(ctx context.Context, t *state.Task, requests []assignment.RouteRequest, b state.Baseline, e *observations) {
 	timeout := requestTimeout
 	switch {
 	case len(b.Routes) == 0 && len(e.working) == len(requests):
@@ -221,20 +164,24 @@ func (o *observer) requestPaths(ctx context.Context, t *state.Task, requests []a
 		o.latest.Store(&asking)
 	}
 	responses := o.ask(ctx, t, requests, timeout)
-	if len(responses) < len(requests) { // that neither confirms a suspicion nor ends it
-		e.path.isCertain = false
+	if len(responses) < len(requests) { // that neither confirms a failure nor ends it
+		e.path.state = min(e.path.state, degraded)
 		e.path = e.path.following(e.path, time.Now())
 		return
 	}
-	var found suspicion
+	var found health
 	e.working = nil
+	e.found = nil
 	e.pathWarning = ""
 	for i, response := range responses {
 		switch request := requests[i]; {
-		case response.Works():
+		case request.Accepts(response):
 			e.working = append(e.working, request.Match)
+			if response.Succeeds() {
+				e.found = append(e.found, request.Match)
+			}
 		case slices.Contains(b.Routes, request.Match):
-			found = suspicion{reason: reasonFor(response), message: request.Describe(response), isCertain: true}
+			found = health{state: unhealthy, reason: reasonFor(response), message: request.Describe(response)}
 			if response == assignment.NoResponse {
 				found.message += " within " + timeout.String()
 			}
@@ -243,7 +190,7 @@ func (o *observer) requestPaths(ctx context.Context, t *state.Task, requests []a
 		}
 	}
 	e.path = found.following(e.path, time.Now())
-	if found.reason != "" {
+	if found.state != healthy {
 		e.failedRounds++
 		e.lastFailure = found.message
 	}

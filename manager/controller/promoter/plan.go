@@ -20,7 +20,7 @@ import (
 	"shoal/raftstore/state"
 )
 
-// patience is how many holds a step may take without a verdict, before it is paused.
+// patience is how many holds a step may take without a decision, before it is paused.
 const patience = 5
 
 // planner plans at most one transition of a service that has two sets of tasks.
@@ -91,16 +91,15 @@ func (p *planner) canary() []state.Change {
 	r := p.service.Rollout
 	c, ready := r.Strategy.Canary, p.ready(p.service)
 	w := cmp.Or(p.window, newWindow(r, r.Since))
-	verdict := w.judge()
-	if !ready {
-		verdict.doubt = "not all new tasks are ready"
-		verdict.isQuiet = false
+	result := w.evaluate()
+	if !ready && result.decision != fail {
+		result = stepResult{decision: wait, message: "not all new tasks are ready"}
 	}
 	// A new leader has only just begun to count, and hanging requests take time to show.
 	isObserved := p.now.Sub(w.began) >= min(c.Hold/2, 2*hangTime(c))
 	switch held := p.now.Sub(r.Since); {
-	case verdict.failure != "":
-		return p.abort(api.VerdictCanaryLimit, verdict.failure)
+	case result.decision == fail:
+		return p.abort(api.VerdictCanaryLimit, result.message)
 	case r.NeedsPromotion() || r.Phase == rollout.Starting && !ready:
 	case r.Approved:
 		return p.moveTo(r.AtStep(len(c.Steps), p.now))
@@ -110,26 +109,26 @@ func (p *planner) canary() []state.Change {
 		next := r.Enter(rollout.Holding, p.now)
 		next.Weight = r.StepWeight()
 		return p.moveTo(next)
-	case held >= c.Hold && isObserved && verdict.doubt == "":
+	case held >= c.Hold && isObserved && result.decision == proceed:
 		return p.moveTo(r.AtStep(r.Step+1, p.now))
 	case min(held, p.now.Sub(w.began)) >= patience*c.Hold:
-		return p.endUndecidedStep(verdict)
+		return p.endUndecidedStep(result)
 	}
 	return nil
 }
 
 // endUndecidedStep leaves the decision to a user. Nobody watches an automatic image update, which often
-// runs at night: it continues without traffic, unless min_requests is set, and is aborted for any other doubt.
-func (p *planner) endUndecidedStep(v verdict) []state.Change {
+// runs at night: it continues without traffic, unless min_requests is set, and is aborted for any other reason.
+func (p *planner) endUndecidedStep(result stepResult) []state.Change {
 	next := *p.service.Rollout
-	reason := fmt.Sprintf("after %s, %s", patience*next.Strategy.Canary.Hold, v.doubt)
+	reason := fmt.Sprintf("after %s, %s", patience*next.Strategy.Canary.Hold, result.message)
 	if !isImageUpdate(p.view, p.service) {
 		next.Paused = true
 		next.Reason = reason
 		return p.moveTo(next)
 	}
 	needsRequests := query.Deref(p.view.UpdateStrategy(p.service).Canary).MinRequests != nil
-	if v.isQuiet && !needsRequests {
+	if result.isQuiet && !needsRequests {
 		return p.moveTo(next.AtStep(next.Step+1, p.now))
 	}
 	return p.abort(api.VerdictCanaryLimit, reason)
@@ -138,12 +137,7 @@ func (p *planner) endUndecidedStep(v verdict) []state.Change {
 // isImageUpdate reports whether x-image-update has started the rollout of a service.
 func isImageUpdate(v *state.View, s *state.Service) bool {
 	stack := v.Stack(s.Spec.Labels[stackspec.Label])
-	if stack == nil || !stack.Since.Equal(s.Rollout.StartedAt) {
-		return false
-	}
-	fromGit := query.Deref(v.GitSource(stack.Name)).Status.Deploy
-	isRebuild := fromGit.BaseUpdate && fromGit.Revision == stack.Revision
-	return isRebuild || query.Deref(v.StackRevision(stack.Name, stack.Revision)).Author == stackspec.Automatic
+	return stack != nil && stack.Since.Equal(s.Rollout.StartedAt) && query.IsImageUpdate(v, stack)
 }
 
 // ready reports whether the new tasks of the current step have been ready for the monitor period.

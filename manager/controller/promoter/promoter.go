@@ -1,5 +1,5 @@
-// Package promoter judges updates. Judge stores the verdict on each one, and Controller takes canary and
-// blue-green updates from step to step.
+// Package promoter decides whether an update proceeds, waits or fails; see check.decide. Monitor compares each new version
+// with its baseline and stores the verdict, and Controller takes canary and blue-green updates from step to step.
 //
 // It owns state.Verdict, and Service.Rollout between the requests of users. Request counts stay in the
 // leader's memory, so a new leader keeps the step, its start time and the baseline, and counts again.

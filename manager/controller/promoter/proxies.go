@@ -62,7 +62,7 @@ func newProxyCache(report usageFunc) proxyCache {
 	return c
 }
 
-// get repeats the last report of a node that is slow to respond, because a gap would end every suspicion.
+// get repeats the last report of a node that is slow to respond, because a gap would hide every failure.
 func (c proxyCache) get(ctx context.Context, v *state.View, maxAge time.Duration) proxyReports {
 	cached := <-c.last
 	defer func() { c.last <- cached }()

@@ -11,8 +11,8 @@ import (
 // errorMargin is the share of failed requests that a version may have beyond twice that of its predecessor.
 const errorMargin = 0.05
 
-// displacementEvidence is reached by a version that fails all of about one request a second.
-const displacementEvidence = 6
+// displacementSignificance is reached by a version that fails all of about one request a second.
+const displacementSignificance = 6
 
 // traffic is what clients have got from a service during usage.RecentWindow.
 type traffic struct {
@@ -58,7 +58,7 @@ func successes(c state.RequestCount) float64 {
 }
 
 // compare returns how the new version is worse than every measurement of the old one, or the zero value.
-func (t traffic) compare(b state.Baseline) suspicion {
+func (t traffic) compare(b state.Baseline) health {
 	updated := t.failed(b)
 	old := ratioOf(b.Total)
 	for _, other := range []ratio{ratioOf(b.Recent), withStalled(t.old, t.oldStalled, b)} {
@@ -68,9 +68,9 @@ func (t traffic) compare(b state.Baseline) suspicion {
 	}
 	limit, exceeded := updated.exceeds(old, errorMargin)
 	if !exceeded {
-		return suspicion{}
+		return health{}
 	}
-	found := suspicion{reason: api.VerdictServerErrors, isCertain: updated.fails(old, limit) && t.displacesSuccesses(b)}
+	found := health{state: stateOf(updated.fails(old, limit) && t.displacesSuccesses(b)), reason: api.VerdictServerErrors}
 	outcome := "failed"
 	if 2*float64(t.serverErrors) < updated.bad {
 		found.reason = api.VerdictNoResponse
@@ -93,7 +93,7 @@ func withStalled(c state.RequestCount, stalled uint64, b state.Baseline) ratio {
 func (t traffic) displacesSuccesses(b state.Baseline) bool {
 	expected := successes(b.Recent)
 	actual := successes(t.updated) + successes(t.old)
-	isBeyondChance := ratio{actual, actual + expected}.evidence(0.5) >= displacementEvidence // both periods are equally long
+	isBeyondChance := ratio{actual, actual + expected}.significance(0.5) >= displacementSignificance // both periods are equally long
 	return isBeyondChance && expected-actual >= min(t.failed(b).bad/2, expected/4)
 }
 

@@ -12,10 +12,13 @@ import (
 	"shoal/api/stackspec"
 )
 
-// updateWeb does what "service update" does.
+// updateWeb does what "service update" does. A broken image stays in place.
 func (c *cluster) updateWeb(image string, replicas uint64) {
 	s := get[swarm.Service](c, "/services/shop_web")
 	s.Spec.TaskTemplate.ContainerSpec.Image, s.Spec.Mode.Replicated.Replicas = image, &replicas
+	if image == "broken" {
+		s.Spec.UpdateConfig = &swarm.UpdateConfig{Parallelism: 1, FailureAction: swarm.UpdateFailureActionPause}
+	}
 	c.ok(c.request(http.MethodPost, fmt.Sprint("/services/shop_web/update?version=", s.Version.Index), s.Spec, nil))
 	for range 1800 { // as long as the command waits
 		c.wait(100 * time.Millisecond)

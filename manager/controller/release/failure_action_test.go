@@ -1,7 +1,6 @@
 package release_test
 
 import (
-	"fmt"
 	"net/http"
 	"strconv"
 	"testing"
@@ -32,10 +31,7 @@ func TestOnlyAChosenPauseLeavesABadVersionInPlace(t *testing.T) {
 			c.changeStack("", c.webStack("web:1", pausing(order)))
 			c.changeStack("", c.webStack("web:1", unchosen))
 		}},
-		"given as a flag": {pauses: true, before: func(c *cluster) {
-			s := get[api.Service](c, "/services/shop_web")
-			c.post(fmt.Sprint("/services/shop_web/update?sets-failure-action=true&version=", s.Version.Index), s.Spec)
-		}},
+		"given as a flag": {before: func(c *cluster) { c.editWeb(pausing(order)) }, pauses: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runWithSite(t, func(c *cluster) {
@@ -64,6 +60,17 @@ func TestACrashAfterScalingRestoresTheOldVersion(t *testing.T) {
 		c.wait(5 * time.Minute)
 		c.equal("image", c.webImage(), "web:1")
 		c.equal("replicas", strconv.Itoa(c.web().Replicas()), "2")
+	})
+}
+
+func TestAServiceWithoutRoutesIsRolledBackToo(t *testing.T) {
+	runWithSite(t, func(c *cluster) {
+		c.deploys(stackspec.Deployed, c.routed("web"))
+		for _, image := range []string{"unready", "broken"} {
+			c.editWeb(func(s *api.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = image })
+		}
+		c.wait(time.Minute)
+		c.equal("image", c.serving(), "web:1")
 	})
 }
 

@@ -43,8 +43,7 @@ func TestUpdateThatDoesNotListen(t *testing.T) {
 func TestPausedUpdateRecordsItsFailedTask(t *testing.T) {
 	runWithMesh(t, func(c *cluster) {
 		deployStack(c, "web:1")
-		c.editWeb(func(s *api.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "broken" })
-		c.wait(10 * time.Second)
+		c.updateImage("broken", pausing(""))
 		s := c.store.View().ServiceByName("shop_web")
 		c.equal("update", string(s.UpdateStatus.State), string(swarm.UpdateStatePaused))
 		c.equal("recorded", strconv.FormatBool(s.UpdateFailedTask != ""), "true")

@@ -14,6 +14,7 @@ import (
 	"shoal/api/usage"
 	"shoal/core/assignment"
 	"shoal/core/taskstate"
+	"shoal/internal/backoff"
 	"shoal/manager/task/orchestrator/disruption"
 	"shoal/raftstore/state"
 )
@@ -60,6 +61,7 @@ type site struct {
 	rates    map[string]float64 // mean requests per second, by path
 	random   *rand.Rand
 
+	checkTime time.Duration                        // of a route check
 	isSilent  bool                                 // the proxy reports nothing
 	asked     int                                  // requests of the cluster itself
 	failed    int                                  // requests of clients
@@ -109,7 +111,7 @@ func (s *site) checkStart(v *state.View, t *state.Task) *taskstate.Status {
 	}
 	for _, request := range s.expected[t.ID] {
 		s.asked++
-		if got := s.respond(v, t, request.Path); !got.Works() {
+		if got := s.respond(v, t, request.Path); !request.Accepts(got) {
 			return &taskstate.Status{
 				State: taskstate.Starting, ContainerID: t.ID, Reason: taskstate.ReasonPortClosed, Response: int(got),
 				Message: taskstate.MessagePortClosed + "80: " + request.Describe(got),
@@ -133,7 +135,7 @@ func (s *site) serveSecond(v *state.View) {
 		for at := s.random.ExpFloat64(); at < s.rates[path] && len(serving) > 0; at += s.random.ExpFloat64() {
 			t := serving[s.random.IntN(len(serving))]
 			got := s.respond(v, t, path)
-			if !got.Works() {
+			if !got.Succeeds() {
 				s.failed++
 			}
 			if got == assignment.NoResponse {
@@ -172,8 +174,22 @@ func (s *site) report(v *state.View) (report usage.Report) {
 	return report
 }
 
+// closedPort is one on which no program listens.
+const closedPort = 9229
+
 // RoundTrip serves the route checks of the leader.
 func (h *hosts) RoundTrip(r *http.Request) (*http.Response, error) {
+	var takes time.Duration
+	h.locked(func() {
+		if h.site != nil {
+			takes = h.site.checkTime
+		}
+	})
+	if takes > 0 {
+		if err := backoff.Pause(r.Context(), takes); err != nil {
+			return nil, err
+		}
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var check assignment.RouteCheck
@@ -182,6 +198,13 @@ func (h *hosts) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	v := h.store.View()
 	var responses []assignment.Response
+	for _, port := range check.Ports {
+		response := assignment.Listening
+		if port == closedPort {
+			response = assignment.NoResponse
+		}
+		responses = append(responses, response)
+	}
 	for _, request := range check.Requests {
 		h.site.asked++
 		send := func() assignment.Response { return h.site.respond(v, v.Task(check.TaskID), request.Path) }

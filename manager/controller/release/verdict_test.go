@@ -132,6 +132,10 @@ func TestBadReleasesFailAtEveryEntryPoint(t *testing.T) {
 		"errors":         {program: errors, reason: api.VerdictServerErrors},
 		"late-errors":    {program: changing(always(http.StatusOK), 2*time.Second, errors), reason: api.VerdictServerErrors},
 		"truncates":      {program: always(assignment.TruncatedResponse), reason: api.VerdictServerErrors},
+		"not-found":      {program: always(http.StatusNotFound), reason: api.VerdictServerErrors},
+		"late-not-found": {program: changing(always(http.StatusOK), 2*time.Second, always(http.StatusNotFound)), reason: api.VerdictServerErrors},
+		"forbidden":      {program: always(http.StatusForbidden), reason: api.VerdictServerErrors},
+		"loops":          {program: always(assignment.RedirectLoop), reason: api.VerdictServerErrors},
 		"never-warm":     {program: always(http.StatusServiceUnavailable), reason: api.VerdictServerErrors},
 		"hangs":          {program: hangs, reason: api.VerdictNoResponse},
 		"checkout-fails": {program: onPath("/checkout", errors), rate: 10, reason: api.VerdictServerErrors},
@@ -155,9 +159,7 @@ func TestBadReleasesFailAtEveryEntryPoint(t *testing.T) {
 					if release.reason.OfResponses() {
 						c.contains(c.problem(notify.DeployFailed).Cause, "port_check")
 					}
-					if pausesAsInSwarm := image == "broken" && entry == "service"; !pausesAsInSwarm {
-						c.equal("image", c.webImage(), "web:1")
-					}
+					c.equal("image", c.webImage(), "web:1")
 					c.equal("correction", fmt.Sprint(deploy(c, "web:2")), "true")
 					c.verdictIs(api.VerdictPassed, "")
 				})
@@ -176,7 +178,8 @@ func goodReleases() map[string]goodRelease {
 	return map[string]goodRelease{
 		"plain":             {},
 		"adds a login":      {updated: always(http.StatusUnauthorized)},
-		"has no home page":  {updated: onPath("/", always(http.StatusNotFound))},
+		"has no home page":  {old: onPath("/", always(http.StatusNotFound)), updated: onPath("/", always(http.StatusNotFound))},
+		"loads its pages":   {updated: changing(always(http.StatusNotFound), 20*time.Second, works)},
 		"redirects":         {updated: always(http.StatusFound)},
 		"gRPC":              {old: onPath("/", always(http.StatusUnsupportedMediaType)), updated: onPath("/", always(http.StatusUnsupportedMediaType))},
 		"ignores GET":       {old: onPath("/", always(assignment.NoResponse)), updated: onPath("/", always(assignment.NoResponse))},
@@ -425,7 +428,7 @@ func TestARejectedTaskNeverGetsVisitors(t *testing.T) {
 				c.updateImage(image)
 				c.verdictIs(api.VerdictFailed, api.VerdictServerErrors)
 			}
-			c.updateImage("unlistening")
+			c.updateImage("unlistening", policy(swarm.UpdateConfig{Order: order, Parallelism: 1}))
 			c.equal("image", c.webImage(), "web:1")
 			c.locked(func() { c.equal("failed requests", strconv.Itoa(c.site.failed), "0") })
 		})

@@ -42,6 +42,8 @@ func plan(v *state.View, name string, now time.Time, restore Restore) outcome {
 		return outcome{changes: deploy.Forget(v, s), phase: stackspec.Removing, news: "all resources removed"}
 	case s.Phase == stackspec.Deploying, s.Phase == stackspec.RollingBack, s.Phase == stackspec.Failed:
 		return follow(v, s, now.Round(0).UTC(), restore)
+	case s.Phase == stackspec.Deployed:
+		return undoRegression(v, s, now.Round(0).UTC(), restore)
 	}
 	return outcome{}
 }

@@ -239,7 +239,7 @@ func describeUpdate(a *state.Audit, before, after *state.View, serviceID string)
 // withDefaults hides the difference that a client makes by sending the defaults back.
 func withDefaults(v *state.View, s *state.Service) stackspec.Service {
 	spec := query.StackService(v, s)
-	spec.ServiceSpec = query.InsertDefaults(spec.ServiceSpec)
+	spec.ServiceSpec = query.InsertDefaults(spec.ServiceSpec, s.Routed())
 	return spec
 }
 

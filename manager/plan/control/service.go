@@ -25,7 +25,6 @@ func PlanServiceCreate(v *state.View, serviceID string, spec api.ServiceSpec, na
 	free := slices.IndexFunc(names, func(name string) bool { return v.ServiceByName(name) == nil })
 	p.Spec.Name = names[max(free, 0)]
 	p.SetSettings(spec.Settings)
-	p.DefaultFailureAction = spec.DefaultFailureAction
 	StartInRange(v, &p.Service)
 	return p.Accept(v, nil)
 }

@@ -21,7 +21,8 @@ type Rollbacks struct{}
 // cannot refuse that, because the failed version would stay: its errors become warnings in the status.
 // Only a change of CSI roles can be refused, which pauses the update.
 func (Rollbacks) UndoUpdate(v *state.View, s state.Service) []state.Change {
-	if s.Routed() { // others return to the previous spec, as in Swarm
+	isSwarmsRollback := !s.Routed() && s.Spec.UpdateConfig != nil && s.Spec.UpdateConfig.FailureAction != ""
+	if !isSwarmsRollback { // that returns to the previous spec, even if it has never worked
 		aimAtLastGood(v, &s)
 	}
 	return undoUpdate(v, v, s)

@@ -175,7 +175,7 @@ func (p *Proposal) onlyScaled(v *state.View, old *state.Service) *state.Service 
 	s.Service = old.Service
 	s.SetReplicas(p.Replicas())
 	// Clients that inspect with insertDefaults send the defaults back.
-	same := state.SameJSON(query.InsertDefaults(s.Spec), query.InsertDefaults(p.Spec))
+	same := state.SameJSON(query.InsertDefaults(s.Spec, s.Routed()), query.InsertDefaults(p.Spec, s.Routed()))
 	if !same || p.RegistryAuth != old.RegistryAuth || !state.SameJSON(v.RunOf(old), p.Run) || p.revisesRoutes(v, old) {
 		return nil
 	}

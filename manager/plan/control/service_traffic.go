@@ -10,6 +10,7 @@ import (
 	"shoal/api"
 	"shoal/internal/apierr"
 	"shoal/manager/plan/query"
+	"shoal/manager/task/orchestrator/update"
 	"shoal/raftstore/state"
 )
 
@@ -52,7 +53,7 @@ func trafficWarnings(v *state.View, spec *api.ServiceSpec) (warnings []string) {
 		warn(`has no effect on nodes without a zone (%s): set one with "shoal node update --label-add %s=ZONE NODE"`,
 			strings.Join(nodes, ", "), api.ZoneLabel)
 	}
-	startsFirst := query.Deref(spec.UpdateConfig).Order == swarm.UpdateOrderStartFirst
+	startsFirst := query.Deref(spec.UpdateConfig).Order == swarm.UpdateOrderStartFirst || update.PrefersOverlap(v, &s)
 	switch {
 	case s.Traffic != api.TrafficLocal:
 	case spec.Mode.Global == nil:

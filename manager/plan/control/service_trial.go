@@ -122,7 +122,7 @@ func PlanUpdateFailure(v *state.View, s *state.Service, reason api.VerdictReason
 	next := *s
 	next.UpdateFailedTask = ""
 	next.UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStatePaused, StartedAt: &s.Trial.StartedAt, Message: message}
-	if !aimAtLastGood(v, &next) || update.FailureAction(v, s, reason) != swarm.UpdateFailureActionRollback {
+	if !aimAtLastGood(v, &next) || update.FailureAction(v, s) != swarm.UpdateFailureActionRollback {
 		return append(changes, state.Put(&next))
 	}
 	next.UpdateStatus.State = swarm.UpdateStateRollbackStarted

@@ -25,8 +25,6 @@ type ServiceUpdate struct {
 	// FromScratch says that the client did not start from the stored spec, as with
 	// "docker stack deploy". Its replica count then does not override the autoscaler.
 	FromScratch bool
-	// SetsFailureAction says that the user has chosen the failure action, even if it is the stored one.
-	SetsFailureAction bool
 	// Warn receives warnings that depend on the state. Optional.
 	Warn func(string)
 }
@@ -66,17 +64,9 @@ func PlanServiceUpdate(v *state.View, u ServiceUpdate) ([]state.Change, error) {
 		}
 		next.Run = withoutDetached(v, next.Run, v.RunOf(old), &next.Spec)
 		validate.DefaultDriverNetwork(next.Run, &next.Spec)
-		next.DefaultFailureAction = u.hasDefaultFailureAction(old)
 		return u.accept(v, &next, old)
 	}
 	return next.acceptRollback(v, old)
-}
-
-// hasDefaultFailureAction is also true if the client only sends back the default that it has read.
-func (u *ServiceUpdate) hasDefaultFailureAction(old *state.Service) bool {
-	pauses := query.Deref(u.Spec.UpdateConfig).FailureAction == swarm.UpdateFailureActionPause
-	repeatsDefault := pauses && old.DefaultFailureAction && !u.FromScratch && !u.SetsFailureAction
-	return u.Spec.DefaultFailureAction || repeatsDefault
 }
 
 func (u *ServiceUpdate) registryAuth(v *state.View, old *state.Service) (string, error) {

@@ -62,7 +62,9 @@ func orderWarning(v *state.View, spec *swarm.ServiceSpec) []string {
 		return nil
 	}
 	name := binding.Exclusive(v, spec)
-	if name == "" {
+	s := &state.Service{}
+	s.Spec = *spec
+	if name == "" || binding.OverlapConflict(v, s) == "" {
 		return nil
 	}
 	warning := fmt.Sprintf("service %s uses stop-first instead of start-first, because two tasks would write to volume %s at once", spec.Name, name)

@@ -89,9 +89,8 @@ func (p *StackPlan) markServices() error {
 		case wanted != nil && !p.isRollback():
 			open := slices.DeleteFunc(slices.Clone(s.LostProtections), isConfirmed)
 			next.LostProtections = withAcceptance(open, true)
-			next.DefaultFailureAction = wanted.DefaultFailureAction && s.Routed()
 		}
-		if slices.Equal(next.LostProtections, s.LostProtections) && next.DefaultFailureAction == s.DefaultFailureAction {
+		if slices.Equal(next.LostProtections, s.LostProtections) {
 			continue
 		}
 		if err := p.put(state.Put(&next)); err != nil {

@@ -29,7 +29,6 @@ func PlanTaskChange(
 	request.Commit = query.Deref(v.StackRevision(name, query.Deref(v.Stack(name)).Revision)).Commit
 	for i := range running.Services {
 		s := &running.Services[i]
-		s.DefaultFailureAction = v.ServiceByName(s.Name).DefaultFailureAction
 		change(s.Name, &s.TaskTemplate)
 	}
 	return PlanDeploy(v, name, request, nil, now, newID)

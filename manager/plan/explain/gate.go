@@ -35,6 +35,8 @@ func explainGate(v *state.View, t *state.Task, now time.Time, why *finding) bool
 	case wait.Reason == orchestrator.WaitSnapshot:
 		why.Cause = "ready, " + cmp.Or(query.SnapshotWait(v, v.Service(t.ServiceID)), "waiting for the snapshot before the change, whose volume is busy")
 		why.fix("shoal volume operation ls")
+	case wait.Reason == orchestrator.WaitBaseline:
+		why.Cause = "ready, waiting for the deploy to measure the old version"
 	case wait.Reason == orchestrator.WaitClient:
 		why.Cause = `ready, waiting for "shoal run" to attach`
 	default:

@@ -23,7 +23,7 @@ func Plan(v *state.View) []state.Change {
 		return nil
 	}
 	steps := []func(*state.View) []state.Change{
-		oldestLevel, taskReasons, volumeReasons, credentialOwners, traefikRoutes, traefikMode,
+		oldestLevel, taskReasons, volumeReasons, credentialOwners, traefikRoutes, traefikMode, defaultPauses,
 	}
 	for _, step := range steps {
 		if changes := step(v); len(changes) > 0 {

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -8,9 +9,9 @@ import (
 	"shoal/raftstore/state"
 )
 
-// InsertDefaults returns the spec with what applies where it says nothing.
-// The spec handed in is not touched.
-func InsertDefaults(spec swarm.ServiceSpec) swarm.ServiceSpec {
+// InsertDefaults returns the spec with what applies where it says nothing. The order of a service with
+// routes stays empty, because it is decided for each task. The spec handed in is not touched.
+func InsertDefaults(spec swarm.ServiceSpec, isRouted bool) swarm.ServiceSpec {
 	t := &spec.TaskTemplate
 	if t.ContainerSpec != nil {
 		c := *t.ContainerSpec
@@ -29,8 +30,12 @@ func InsertDefaults(spec swarm.ServiceSpec) swarm.ServiceSpec {
 		t.Placement = &swarm.Placement{}
 	}
 	t.RestartPolicy = defaultRestart(t.RestartPolicy)
-	spec.UpdateConfig = defaultUpdate(spec.UpdateConfig)
-	spec.RollbackConfig = defaultUpdate(spec.RollbackConfig)
+	order := swarm.UpdateOrderStopFirst
+	if isRouted {
+		order = ""
+	}
+	spec.UpdateConfig = defaultUpdate(spec.UpdateConfig, swarm.UpdateFailureActionRollback, order)
+	spec.RollbackConfig = defaultUpdate(spec.RollbackConfig, swarm.UpdateFailureActionPause, order)
 	return spec
 }
 
@@ -48,13 +53,13 @@ func defaultRestart(given *swarm.RestartPolicy) *swarm.RestartPolicy {
 	return &p
 }
 
-func defaultUpdate(given *swarm.UpdateConfig) *swarm.UpdateConfig {
-	u := swarm.UpdateConfig{
-		Parallelism: 1, FailureAction: swarm.UpdateFailureActionPause, Order: swarm.UpdateOrderStopFirst,
-	}
+func defaultUpdate(given *swarm.UpdateConfig, failureAction, order string) *swarm.UpdateConfig {
+	u := swarm.UpdateConfig{Parallelism: 1}
 	if given != nil {
 		u = *given
 	}
+	u.FailureAction = cmp.Or(u.FailureAction, failureAction)
+	u.Order = cmp.Or(u.Order, order)
 	if u.Monitor == 0 {
 		u.Monitor = 5 * time.Second
 	}

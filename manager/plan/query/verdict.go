@@ -51,3 +51,10 @@ func isolationWarning(v *state.View, t *state.Task) string {
 	return fmt.Sprintf(`service %s runs on node %s, whose network to other nodes is broken: see "shoal problems"`,
 		Deref(v.Service(t.ServiceID)).Spec.Name, broken.Problem.Object.Name)
 }
+
+// IsImageUpdate reports whether x-image-update has made the current revision of a stack, so that nobody is watching it.
+func IsImageUpdate(v *state.View, stack *state.Stack) bool {
+	fromGit := Deref(v.GitSource(stack.Name)).Status.Deploy
+	isRebuild := fromGit.BaseUpdate && fromGit.Revision == stack.Revision
+	return isRebuild || Deref(v.StackRevision(stack.Name, stack.Revision)).Author == stackspec.Automatic
+}

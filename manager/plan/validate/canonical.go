@@ -36,8 +36,6 @@ func canonical(spec *swarm.ServiceSpec) {
 		}
 	}
 	canonicalMode(&spec.Mode)
-	canonicalUpdate(spec.UpdateConfig)
-	canonicalUpdate(spec.RollbackConfig)
 	canonicalEndpoint(spec.EndpointSpec)
 	// Clients of the time before 1.25 name networks here.
 	if len(t.Networks) == 0 {
@@ -90,18 +88,6 @@ func canonicalMode(m *swarm.ServiceMode) {
 	}
 	if m.Replicated.Replicas == nil {
 		m.Replicated.Replicas = new(uint64(1))
-	}
-}
-
-func canonicalUpdate(u *swarm.UpdateConfig) {
-	if u == nil {
-		return
-	}
-	if u.FailureAction == "" {
-		u.FailureAction = swarm.UpdateFailureActionPause
-	}
-	if u.Order == "" {
-		u.Order = swarm.UpdateOrderStopFirst
 	}
 }
 

@@ -60,11 +60,11 @@ func checkEnums(spec *swarm.ServiceSpec) error {
 			continue
 		}
 		switch u.FailureAction {
-		case swarm.UpdateFailureActionPause, swarm.UpdateFailureActionContinue, swarm.UpdateFailureActionRollback:
+		case "", swarm.UpdateFailureActionPause, swarm.UpdateFailureActionContinue, swarm.UpdateFailureActionRollback:
 		default:
 			return apierr.Invalid("unrecognized update failure action %s", u.FailureAction)
 		}
-		if u.Order != swarm.UpdateOrderStopFirst && u.Order != swarm.UpdateOrderStartFirst {
+		if u.Order != "" && u.Order != swarm.UpdateOrderStopFirst && u.Order != swarm.UpdateOrderStartFirst {
 			return apierr.Invalid("unrecognized update order %s", u.Order)
 		}
 	}

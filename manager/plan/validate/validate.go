@@ -23,9 +23,6 @@ func CheckSpec(s *api.ServiceSpec) error {
 
 // checkWithoutRun checks Docker's part of a spec and the settings, and makes them canonical.
 func checkWithoutRun(s *api.ServiceSpec) error {
-	if s.UpdateConfig != nil && s.UpdateConfig.FailureAction == "" {
-		s.DefaultFailureAction = true
-	}
 	canonical(&s.ServiceSpec)
 	var autoscaleErr, dependencyErr error
 	if !s.Autoscale.IsZero() {

@@ -57,8 +57,12 @@ func noteUntracked(v *state.View, t *state.Task, s *taskstate.Storage) []state.C
 		}
 	}
 	next.UsedBinds = slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.UsedBinds, remote))))
-	next.Unwritten = slugOf(s.Unwritten)
-	if len(next.UsedBinds) <= len(t.UsedBinds) && next.Unwritten == t.Unwritten {
+	next.HasEmptyVolume = s.Unwritten != ""
+	if s.Database != "" {
+		next.Unwritten = slugOf(s.Unwritten)
+	}
+	isSame := next.Unwritten == t.Unwritten && next.HasEmptyVolume == t.HasEmptyVolume
+	if len(next.UsedBinds) <= len(t.UsedBinds) && isSame {
 		return nil
 	}
 	return []state.Change{state.Put(&next)}

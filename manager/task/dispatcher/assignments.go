@@ -142,6 +142,7 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 			Restarts: taskstate.History(t.Restarts), CheckEarly: isReplacement(v, t),
 		}
 		if s := v.Service(t.ServiceID); s != nil {
+			task.MustListen = s.ExpectedPorts(v.Verdict(s.ID), t)
 			task.Dependent = len(s.DependsOn) > 0
 			task.ExtraReplica = binding.IsExtraReplica(v, s, t)
 		}

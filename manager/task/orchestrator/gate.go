@@ -8,6 +8,7 @@ import (
 	"shoal/core/taskstate"
 	"shoal/manager/task/orchestrator/depend"
 	"shoal/manager/task/orchestrator/disruption"
+	"shoal/manager/task/orchestrator/update"
 	"shoal/raftstore/state"
 )
 
@@ -27,6 +28,7 @@ const (
 	WaitRecreate
 	WaitRestore
 	WaitSnapshot
+	WaitBaseline
 )
 
 // Wait is why a gate is closed. The zero value is an open gate.
@@ -54,6 +56,7 @@ func gates() []gate {
 	return []gate{
 		{start: (*planner).awaitClient},
 		{start: (*planner).awaitDelay},
+		{start: (*planner).awaitBaseline},
 		{start: (*planner).awaitOrdinal, handOver: (*planner).awaitDownOrdinal},
 		{stop: (*planner).awaitBudget},
 		{start: (*planner).awaitDependency, handOver: (*planner).awaitDependency},
@@ -148,11 +151,22 @@ func (p *planner) awaitDelay(_ *slot, t *state.Task) Wait {
 	return Wait{Reason: WaitDelay}
 }
 
+// awaitBaseline holds back a job or a new service while its deploy measures the old versions, which a migration may break.
+func (p *planner) awaitBaseline(_ *slot, t *state.Task) Wait {
+	due := update.AwaitsBaseline(p.view, p.svc, p.now)
+	if due.IsZero() || p.dirty(t) {
+		return Wait{}
+	}
+	p.wake(due)
+	return Wait{Reason: WaitBaseline}
+}
+
 // awaitPrevious waits for an outdated task that still runs, and for a limited time for one that is stopping.
 func (p *planner) awaitPrevious(s *slot, t *state.Task) Wait {
 	return s.awaitTask(WaitPrevious, t, func(o *state.Task) bool {
 		if !p.stopping(o) {
-			return wanted(o) && p.dirty(o) && !p.dirty(t) && !p.redundant(s, o, t) && !p.updatesStartFirst()
+			isReplaced := wanted(o) && p.dirty(o) && !p.dirty(t)
+			return isReplaced && !p.redundant(s, o, t) && !p.updatesStartFirst() && !p.overlaps(o, t)
 		}
 		asked := t.CreatedAt
 		if o.UpdatedAt.After(asked) {

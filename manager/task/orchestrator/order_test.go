@@ -86,7 +86,7 @@ func TestDependencyThatFailsHoldsBackStartsOnly(t *testing.T) {
 		w, stop := newWorld(append(chain(1), statetest.Node("n1"), statetest.Node("n2"))...)
 		w.pass(3 * time.Second)
 		web := w.running("web")[0].ID
-		w.respec("db", func(s *swarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "missing" })
+		w.respec("db", pausingAt("missing"))
 		w.end(w.running("db")[0], taskstate.Failed)
 		w.respec("api", func(s *swarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "good2" })
 		w.pass(time.Minute)

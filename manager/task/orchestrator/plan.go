@@ -71,6 +71,7 @@ type planner struct {
 	dependencies [depend.Instead + 1]cachedDependency
 	recreate     *Wait           // cached by awaitRecreate
 	heldUnplaced map[uint64]bool // cached by awaitSnapshot, by revision
+	overlapping  map[uint64]bool // cached by allowsOverlap, by revision
 }
 
 func newPlanner(v *state.View, serviceID string, now time.Time) *planner {
@@ -78,6 +79,7 @@ func newPlanner(v *state.View, serviceID string, now time.Time) *planner {
 		view: v, svc: v.Service(serviceID), now: now.Round(0).UTC(),
 		specs: map[uint64]state.Difference{}, parsed: map[uint64][]constraint.Constraint{},
 		over: map[stay]bool{}, edited: map[string]*state.Task{}, made: map[cause]int{}, heldUnplaced: map[uint64]bool{},
+		overlapping: map[uint64]bool{},
 	}
 	if p.svc == nil {
 		return p

@@ -221,7 +221,7 @@ func TestPlan(t *testing.T) {
 		"update replaces one slot":                         {append(append(svc(2, image("web:2")), nodes()...), task("a", 1, "n1"), task("b", 2, "n2")), "1 - r2 ready/pending; 1 n1 r1 running/running; 2 n2 r1 running/running"},
 		"the old one serves while the new one is prepared": {append(append(svc(1, image("web:2")), nodes()...), task("a", 1, "n1"), task("b", 1, "n2", rev(2), desired(taskstate.Ready), observed(taskstate.Preparing)), updating()), "1 n1 r1 running/running; 1 n2 r2 ready/preparing"},
 		"and stops when that is":                           {append(append(svc(1, image("web:2")), nodes()...), task("a", 1, "n1"), task("b", 1, "n2", rev(2), desired(taskstate.Ready), observed(taskstate.Ready)), updating()), "1 n1 r1 shutdown/running; 1 n2 r2 ready/ready"},
-		"an image that is not there stops nothing":         {append(append(svc(1, image("web:2")), nodes()...), task("a", 1, "n1"), task("b", 1, "n2", rev(2), desired(taskstate.Ready), observed(taskstate.Rejected)), updating()), "1 - r2 ready/pending; 1 n1 r1 running/running; 1 n2 r2 shutdown/rejected"},
+		"an image that is not there stops nothing":         {append(append(svc(1, both(image("web:2"), pausing)), nodes()...), task("a", 1, "n1"), task("b", 1, "n2", rev(2), desired(taskstate.Ready), observed(taskstate.Rejected)), updating()), "1 - r2 ready/pending; 1 n1 r1 running/running; 1 n2 r2 shutdown/rejected"},
 		"nor does one that may not be tried again":         {append(append(svc(1, both(image("web:2"), condition("none"))), nodes()...), task("a", 1, "n1"), task("b", 1, "n2", rev(2), desired(taskstate.Shutdown), observed(taskstate.Rejected))), "1 n1 r1 running/running; 1 n2 r2 shutdown/rejected"},
 		"what does not serve is not waited for":            {append(append(svc(1, image("web:2")), nodes()...), task("a", 1, "n1", observed(taskstate.Starting)), task("b", 1, "n2", rev(2), desired(taskstate.Ready), observed(taskstate.Preparing)), updating()), "1 n1 r1 shutdown/starting; 1 n2 r2 ready/preparing"},
 		"an old one that dies is not waited for":           {append(append(svc(1, image("web:2")), nodes()...), task("a", 1, "n1", observed(taskstate.Failed)), task("b", 1, "n2", rev(2), desired(taskstate.Ready), observed(taskstate.Preparing)), updating()), "1 n1 r1 shutdown/failed; 1 n2 r2 running/preparing"},
@@ -468,4 +468,8 @@ func TestReusedSlotWaitsForWhatStillStops(t *testing.T) {
 	if got, want := strings.Join(describe(store.View(), "web"), "; "), "1 - r1 ready/pending; 1 n1 r1 remove/running"; got != want {
 		t.Errorf("replicated: %s, want %s", got, want)
 	}
+}
+
+func pausing(s *swarm.ServiceSpec) {
+	s.UpdateConfig = &swarm.UpdateConfig{Parallelism: 1, FailureAction: swarm.UpdateFailureActionPause}
 }

@@ -99,7 +99,7 @@ func TestRunSlowsACrashLoopDown(t *testing.T) {
 // must not shorten the delay.
 func TestRunSlowsTasksWithAMissingImageDown(t *testing.T) {
 	inCluster(t, 1, plain, func(t *testing.T, w *world) {
-		w.respec("web", func(s *swarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "missing" })
+		w.respec("web", pausingAt("missing"))
 		w.pass(time.Second)
 		before := w.store.Updates()
 		w.pass(time.Minute)
@@ -240,7 +240,7 @@ func TestRunFailedUpdate(t *testing.T) {
 func TestUpdateThatBeginsAnewForgivesFailures(t *testing.T) {
 	inCluster(t, 4, plain, func(t *testing.T, w *world) {
 		w.doomed = []int{1, 2, 3, 4}
-		w.respec("web", func(s *swarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "missing 1" })
+		w.respec("web", pausingAt("missing 1"))
 		w.pass(time.Minute)
 		if status := w.store.View().Service("web").UpdateStatus; status == nil || status.State != swarm.UpdateStatePaused {
 			t.Fatalf("update status %+v, want paused", status)
@@ -331,4 +331,12 @@ func TestStartFirstDrainNeverRunsFewer(t *testing.T) {
 			w.node(node, func(n *state.Node) { n.Spec.Availability = swarm.NodeAvailabilityActive })
 		}
 	})
+}
+
+// pausingAt changes the image, and keeps an update that fails in place.
+func pausingAt(image string) func(*swarm.ServiceSpec) {
+	return func(s *swarm.ServiceSpec) {
+		s.TaskTemplate.ContainerSpec.Image = image
+		s.UpdateConfig = &swarm.UpdateConfig{Parallelism: 1, FailureAction: swarm.UpdateFailureActionPause}
+	}
 }

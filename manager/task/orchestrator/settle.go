@@ -114,7 +114,7 @@ func (p *planner) redundant(s *slot, t, keep *state.Task) bool {
 	case p.dirty(t) == p.dirty(keep) && !p.lingers(s, t), t.Status.State.Terminal(), t.NodeID == "", p.view.NodeGone(t.NodeID),
 		keep.Status.Available():
 		return true
-	case p.startsFirst(t), p.yields(s, t):
+	case p.startsFirst(t), p.overlaps(t, keep), p.yields(s, t):
 		return false
 	}
 	// The order was another when one that may run already was made.

@@ -118,7 +118,7 @@ func taskMatters(v *state.View, e state.Event) bool {
 	}
 	s := v.Service(after.ServiceID)
 	return s != nil && (s.Scheduling != nil || s.Rollout.TwoSets() || s.UpdateStatus != nil && s.UpdateStatus.CompletedAt == nil ||
-		update.Config(s).Order == swarm.UpdateOrderStartFirst || after.Moves != "" || giving(v, after) ||
+		update.Config(s).Order == swarm.UpdateOrderStartFirst || update.PrefersOverlap(v, s) || after.Moves != "" || giving(v, after) ||
 		!s.RebalanceAsked.IsZero() || v.RebalanceOf(s) == state.RebalanceAuto) // a move waits until all tasks run
 }
 

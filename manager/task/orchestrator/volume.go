@@ -37,7 +37,7 @@ func (p *planner) updatesStartFirst() bool {
 
 // awaitVolume waits, however long that takes, while another task of the slot may be writing to a volume of t.
 func (p *planner) awaitVolume(s *slot, t *state.Task) Wait {
-	return s.awaitTask(WaitVolume, t, func(o *state.Task) bool { return p.live(o) && p.exclusive(t.Revision) })
+	return s.awaitTask(WaitVolume, t, func(o *state.Task) bool { return p.live(o) && p.exclusive(t.Revision) && !p.overlaps(o, t) })
 }
 
 // stopLimit is how long a replacement waits for t to stop.

@@ -5,6 +5,7 @@ import (
 
 	"shoal/core/taskstate"
 	"shoal/manager/task/binding"
+	"shoal/manager/task/orchestrator/update"
 	"shoal/raftstore/state"
 )
 
@@ -28,12 +29,19 @@ func (p *placement) discount(tasks []*state.Task) (restore func()) {
 		}
 	}
 	for _, t := range tasks {
-		if o := p.replaced(t); o != nil {
+		if o := p.replaced(t); o != nil && !p.needsOwnCount(t) {
 			gone = append(gone, o)
 		}
 	}
 	count(-1)
 	return func() { count(+1) }
+}
+
+// needsOwnCount reports whether t may run beside the task that it replaces, so that both count toward the limit of a node.
+func (p *placement) needsOwnCount(t *state.Task) bool {
+	s := p.nodes.view.Service(t.ServiceID)
+	limits := s.Spec.TaskTemplate.Placement
+	return limits != nil && limits.MaxReplicas > 0 && update.PrefersOverlap(p.nodes.view, s)
 }
 
 // discount takes a task that is being replaced out of the counts, or puts it back.
@@ -60,7 +68,12 @@ func (g *group) takeOver(t *state.Task, d *demand) bool {
 	}
 	leave(-1)
 	defer leave(+1)
-	return g.try(t, d, info)
+	decided := len(g.decisions)
+	fits := g.try(t, d, info)
+	if len(g.decisions) > decided {
+		g.decisions[decided].takesRoom = update.PrefersOverlap(g.nodes.view, g.nodes.view.Service(t.ServiceID))
+	}
+	return fits
 }
 
 // startsFirst reports whether a task of the service may start while the one

@@ -115,6 +115,7 @@ type decision struct {
 	status      taskstate.Status
 	claimed     claims
 	bind        bool // its volumes are bound in the same update
+	takesRoom   bool // see state.Task
 }
 
 // commit turns decisions into changes. A task that has changed since it was
@@ -152,6 +153,7 @@ func assigned(t *state.Task, d decision) *state.Task {
 	if d.nodeID != "" {
 		task.NodeID = d.nodeID
 		task.GenericResources = d.claimed
+		task.TakesRoom = d.takesRoom
 	}
 	return &task
 }

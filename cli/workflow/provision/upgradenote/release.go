@@ -51,7 +51,10 @@ func from120() []note {
 			"that exits with 0 `restart: always`. A deploy that may wait for over 10 minutes, as for a new node, needs `--timeout`."},
 		{fromThenOn, always, "`app upgrade` [keeps the values](apps.md#values-on-upgrade) that it is not given. Add `--reset-values` to a " +
 			"script whose files have all values. To deploy while a registry is down, pass `--resolve-image changed`."},
-		{fromThenOn, always, "A service that 1.1.0 stored with any update setting keeps its explicit `pause` for a bad release. " +
-			"To roll back instead, run `shoal service update --update-failure-action rollback SERVICE`."},
+		{beforeFinalizing, always, "A service with a route will [start its new task first](services.md#update). If it must not run twice, " +
+			"as with a scheduler inside, set `order: stop-first` in its `update_config`."},
+		{fromThenOn, always, "A failed update is rolled back, and `docker service update` can then exit with 0. Set `failure_action: pause` to " +
+			"keep it in place. A service that was stored with any update setting keeps `stop-first`, and perhaps `pause`, until its " +
+			"file is deployed again. A release that turns a route's 2xx into 403 or 404 needs [`port_check: off`](verdicts.md#settings)."},
 	}
 }

@@ -34,7 +34,7 @@ func TestUpdateWaitsForRetries(t *testing.T) {
 		"the task is not restarted":      {made: []*state.Task{failed}, pauses: true},
 		"a rejected task is not waited":  {made: []*state.Task{attempt(0, taskstate.Rejected, 0), attempt(1, taskstate.Ready, 0)}, pauses: true},
 	} {
-		s := service(swarm.UpdateStateUpdating, nil)
+		s := service(swarm.UpdateStateUpdating, &swarm.UpdateConfig{Parallelism: 1, FailureAction: swarm.UpdateFailureActionPause})
 		s.Scheduling = &schedspec.Policy{UpdateRetries: 2}
 		step := Next(s, []Slot{{Made: c.made}, {Dirty: true}}, now())
 		if paused := step.Status != nil && step.Status.State == swarm.UpdateStatePaused; paused != c.pauses || len(step.Replace) > 0 != c.advances {

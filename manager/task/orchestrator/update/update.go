@@ -56,15 +56,17 @@ type Step struct {
 // defaults filled in.
 func Config(s *state.Service) swarm.UpdateConfig {
 	given := s.Spec.UpdateConfig
-	if rollingBack(s) || s.UpdateStatus != nil && s.UpdateStatus.State == swarm.UpdateStateRollbackPaused {
+	defaultAction := swarm.UpdateFailureActionRollback
+	if isRollback(s) {
 		given = s.Spec.RollbackConfig
+		defaultAction = swarm.UpdateFailureActionPause
 	}
 	c := swarm.UpdateConfig{Parallelism: 1}
 	if given != nil {
 		c = *given
 	}
 	if c.FailureAction == "" {
-		c.FailureAction = swarm.UpdateFailureActionPause
+		c.FailureAction = defaultAction
 	}
 	if c.Order == "" {
 		c.Order = defaultOrder(s)
@@ -78,7 +80,7 @@ func Config(s *state.Service) swarm.UpdateConfig {
 	return c
 }
 
-// defaultOrder is stop-first. But a rollback that restores files also replaces the tasks that
+// defaultOrder is stop-first, unless PrefersOverlap lets a slot do better. But a rollback that restores files also replaces the tasks that
 // the update had kept serving, and must not interrupt what that update would not have.
 func defaultOrder(s *state.Service) string {
 	startsFirst := s.Spec.UpdateConfig != nil && s.Spec.UpdateConfig.Order == swarm.UpdateOrderStartFirst
@@ -130,6 +132,10 @@ func rollingBack(s *state.Service) bool {
 	return s.UpdateStatus != nil && s.UpdateStatus.State == swarm.UpdateStateRollbackStarted
 }
 
+func isRollback(s *state.Service) bool {
+	return rollingBack(s) || s.UpdateStatus != nil && s.UpdateStatus.State == swarm.UpdateStateRollbackPaused
+}
+
 // Paused reports whether an update or rollback of the service has stopped at a failure.
 func Paused(s *state.Service) bool {
 	return s.UpdateStatus != nil &&
@@ -179,7 +185,8 @@ func survey(slots []Slot, c swarm.UpdateConfig, retries uint64, once bool, resum
 		p.made++
 		made := withoutRetried(s.Made, retries)
 		if t := firstFailure(made, c.Monitor, once); t != nil && !since(t).Before(resumed) {
-			p.recordFailed(t)
+			p.failures++
+			p.failed = t
 		}
 		through, ok := whenThrough(made)
 		if !ok || s.AwaitsMounts {
@@ -192,14 +199,6 @@ func survey(slots []Slot, c swarm.UpdateConfig, retries uint64, once bool, resum
 		p.recordUpdated(through, now)
 	}
 	return p
-}
-
-// recordFailed prefers a missed port check, which rolls the update back where a crash would pause it.
-func (p *progress) recordFailed(t *state.Task) {
-	p.failures++
-	if p.failed == nil || !p.failed.MissedPortCheck() {
-		p.failed = t
-	}
 }
 
 // describeFailed adds the cause for a task that is still running, whose status loses it once the task is stopped.

@@ -135,12 +135,13 @@ func TestNextFails(t *testing.T) {
 		message  string
 		rollback bool
 	}{
-		"pause is the default":           {"updating", nil, slots(quick, "dirty"), "paused", "update paused" + cause + "bad", false},
-		"a task that never ran":          {"updating", nil, slots(made("no", taskstate.Rejected, 0, 0)), "paused", "update paused" + cause + "no", false},
-		"not seen to run":                {"updating", nil, slots(unseen), "paused", "update paused" + cause + "unseen", false},
-		"success ends it early too":      {"updating", nil, slots(made("done", taskstate.Complete, 0, 0)), "paused", "update paused" + cause + "done", false},
+		"rollback is the default":        {"updating", nil, slots(quick, "dirty"), "rollback_started", "update rolled back" + cause + "bad", true},
+		"rollback that fails: default":   {"rollback_started", nil, slots(quick, "dirty"), "rollback_paused", "update paused" + cause + "bad", false},
+		"a task that never ran":          {"updating", config("pause", 0), slots(made("no", taskstate.Rejected, 0, 0)), "paused", "update paused" + cause + "no", false},
+		"not seen to run":                {"updating", config("pause", 0), slots(unseen), "paused", "update paused" + cause + "unseen", false},
+		"success ends it early too":      {"updating", config("pause", 0), slots(made("done", taskstate.Complete, 0, 0)), "paused", "update paused" + cause + "done", false},
 		"after the monitor":              {"updating", nil, slots(late, "dirty"), "", "", false},
-		"before the engine's check":      {"updating", nil, slots(unconfirmed), "paused", "update paused" + cause + "unconfirmed", false},
+		"before the engine's check":      {"updating", config("pause", 0), slots(unconfirmed), "paused", "update paused" + cause + "unconfirmed", false},
 		"a stop is no failure":           {"updating", nil, slots(made("s", taskstate.Shutdown, 0, 0), "dirty"), "", "", false},
 		"within the ratio":               {"updating", config("pause", 0.25), slots(quick, "dirty", "dirty", "dirty"), "", "", false},
 		"beyond the ratio":               {"updating", config("pause", 0.25), slots(quick, made("bad2", taskstate.Rejected, 0, 0), ok, "dirty", "dirty"), "paused", "update paused" + cause + "bad2", false},
@@ -172,8 +173,8 @@ func TestWhatRunsOnceMayEnd(t *testing.T) {
 	if got := Next(s, slots(made("done", taskstate.Complete, 0, 0)), now()); got.Status != nil && got.Status.State != swarm.UpdateStateCompleted {
 		t.Errorf("ended well: %+v", got.Status)
 	}
-	if got := Next(s, slots(made("bad", taskstate.Failed, 0, 0)), now()); got.Status == nil || got.Status.State != swarm.UpdateStatePaused {
-		t.Errorf("ended badly: %+v, want paused", got.Status)
+	if got := Next(s, slots(made("bad", taskstate.Failed, 0, 0)), now()); !got.Rollback {
+		t.Errorf("ended badly: %+v, want a rollback", got.Status)
 	}
 }
 
@@ -189,7 +190,7 @@ func TestRollbackWithoutPreviousSpecPauses(t *testing.T) {
 // Docker Swarm's own test: 5 replicas, ratio 0.25: two are replaced, three
 // still run.
 func TestBadImageStopsAtSecondOfFive(t *testing.T) {
-	s := service("updating", &swarm.UpdateConfig{Parallelism: 1, MaxFailureRatio: 0.25})
+	s := service("updating", &swarm.UpdateConfig{Parallelism: 1, FailureAction: "pause", MaxFailureRatio: 0.25})
 	all := slots("dirty", "dirty", "dirty", "dirty", "dirty")
 	for n := 0; ; n++ {
 		step := Next(s, all, now())
@@ -233,7 +234,7 @@ func TestNextFinishes(t *testing.T) {
 }
 
 func TestConfigFillsInDefaults(t *testing.T) {
-	want := swarm.UpdateConfig{Parallelism: 1, FailureAction: "pause", Order: "stop-first", Monitor: 5 * time.Second}
+	want := swarm.UpdateConfig{Parallelism: 1, FailureAction: "rollback", Order: "stop-first", Monitor: 5 * time.Second}
 	if diff := cmp.Diff(want, Config(service("", nil))); diff != "" {
 		t.Errorf("no config (-want +got):\n%s", diff)
 	}

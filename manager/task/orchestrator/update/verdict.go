@@ -11,34 +11,55 @@ import (
 	"shoal/raftstore/state"
 )
 
-// baselineTimeout is how long an update waits for the leader to measure the old version.
-const baselineTimeout = 10 * time.Second
+const (
+	// baselineTimeout is how long an update waits for the leader to measure the old version.
+	baselineTimeout = 10 * time.Second
+	// peerPoll is how often a service checks for the baselines of the others in its stack.
+	peerPoll = 25 * time.Millisecond
+)
 
-// AwaitsBaseline returns until when the old tasks of s must stay as they are, or the zero time.
+// AwaitsBaseline returns when to look again if the old tasks of s must stay as they are, or else the zero time.
+// A deploy changes nothing until all its services are measured, because a database that restarts makes them fail.
 func AwaitsBaseline(v *state.View, s *state.Service, now time.Time) time.Time {
-	if !s.ComparesResponses() || v.Verdict(s.ID).IsAbout(s.Trial) {
+	if lacksBaseline(v, s, now) {
+		return s.Trial.StartedAt.Add(baselineTimeout)
+	}
+	stack := v.Stack(s.Spec.Labels[stackspec.Label])
+	if stack == nil || stack.Phase != stackspec.Deploying || now.Sub(stack.Since) >= baselineTimeout {
 		return time.Time{}
 	}
-	if until := s.Trial.StartedAt.Add(baselineTimeout); now.Before(until) {
-		return until
+	for peer := range v.ServicesOfStack(stack.Name) {
+		if lacksBaseline(v, peer, now) {
+			return now.Add(peerPoll)
+		}
 	}
 	return time.Time{}
 }
 
-// FailureAction returns what a failure does to the update of s. Docker's default, a pause, could leave its routes
-// without a task, so a version that does not serve them is rolled back. A stack's deploy decides that for itself.
-func FailureAction(v *state.View, s *state.Service, reason api.VerdictReason) string {
-	action := Config(s).FailureAction
-	hasNoPolicy := s.Spec.UpdateConfig == nil || s.DefaultFailureAction
-	prefersRollback := reason == api.VerdictPortClosed || (reason.OfResponses() && hasNoPolicy)
-	if action != swarm.UpdateFailureActionPause || !prefersRollback || rollingBack(s) {
-		return action
+func lacksBaseline(v *state.View, s *state.Service, now time.Time) bool {
+	isCompared := s.ComparesResponses() || s.ComparesPorts()
+	return isCompared && !v.Verdict(s.ID).IsAbout(s.Trial) && now.Sub(s.Trial.StartedAt) < baselineTimeout
+}
+
+// FailureAction returns what a failure does to the update of s. Without a choice of the user, an
+// update that is part of a stack's deploy only pauses, because the stack is rolled back as a whole.
+func FailureAction(v *state.View, s *state.Service) string {
+	isChosen := s.Spec.UpdateConfig != nil && s.Spec.UpdateConfig.FailureAction != ""
+	if !isChosen && !isRollback(s) && isPartOfDeploy(v, s) {
+		return swarm.UpdateFailureActionPause
 	}
+	return Config(s).FailureAction
+}
+
+func isPartOfDeploy(v *state.View, s *state.Service) bool {
 	stack := v.Stack(s.Spec.Labels[stackspec.Label])
-	if stack != nil && stack.Phase != stackspec.Deployed && stack.Phase != stackspec.RolledBack {
-		return action
+	if stack == nil {
+		return false
 	}
-	return swarm.UpdateFailureActionRollback
+	if stack.Phase == stackspec.Failed { // its other services continue to update
+		return s.Trial == nil || !s.Trial.StartedAt.After(stack.Since)
+	}
+	return stack.Phase == stackspec.Deploying || stack.Phase == stackspec.RollingBack
 }
 
 // Decide is Next with the verdict on the update. It also returns the changes to that.
@@ -49,7 +70,7 @@ func Decide(v *state.View, s *state.Service, slots []Slot, now time.Time) (Step,
 	step := Next(s, slots, now)
 	if failed := v.Task(step.FailedTask); failed != nil {
 		reason, message := taskFault(failed)
-		return fail(s, failed, FailureAction(v, s, reason)), v.FailVerdict(s, reason, message, now)
+		return fail(s, failed, FailureAction(v, s)), v.FailVerdict(s, reason, message, now)
 	}
 	if isComplete := step.Status != nil && step.Status.CompletedAt != nil; isComplete && v.VerdictOf(s).InDoubt() {
 		return Step{}, nil

@@ -15,34 +15,34 @@ import (
 	"shoal/raftstore/state"
 )
 
-// baselinePoll is short, because every update of a routed service waits for its baseline.
+// baselinePoll is short, because every update of a service with routes or ports waits for its baseline.
 const baselinePoll = 10 * time.Millisecond
 
-// Judge stores the verdict on each update, and fails those whose version responds worse than its
+// Monitor stores the verdict on each update, and fails those whose version responds worse than its
 // predecessor. It runs on the leader. All fields are required.
-type Judge struct {
+type Monitor struct {
 	Store       controller.Store
 	Usage       func(ctx context.Context, nodeID string) (usage.Report, error)
 	CheckRoutes func(ctx context.Context, nodeID string, check assignment.RouteCheck) ([]assignment.Response, error)
 	Log         *slog.Logger
 }
 
-// Run judges updates until ctx ends.
-func (j Judge) Run(ctx context.Context) error {
-	t := &judgeTerm{Judge: j, proxies: newProxyCache(j.Usage), observers: map[string]*observer{}}
+// Run monitors updates until ctx ends.
+func (m Monitor) Run(ctx context.Context) error {
+	t := &monitorTerm{Monitor: m, proxies: newProxyCache(m.Usage), observers: map[string]*observer{}}
 	defer t.running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	plan := func(v *state.View, serviceID string, now time.Time) (controller.Result, error) {
 		return t.plan(ctx, v, serviceID, now.Round(0).UTC()), nil
 	}
-	queue := controller.Queue{Store: j.Store, Kind: state.KindService, All: markJudged, Touched: markChanged, Plan: plan}
-	return controller.Loop(ctx, j.Store, controller.Every(baselinePoll), queue.Round)
+	queue := controller.Queue{Store: m.Store, Kind: state.KindService, All: markMonitored, Touched: markChanged, Plan: plan}
+	return controller.Loop(ctx, m.Store, controller.Every(baselinePoll), queue.Round)
 }
 
-// judgeTerm is what a Judge remembers while this manager leads.
-type judgeTerm struct {
-	Judge
+// monitorTerm is what a Monitor remembers while this manager leads.
+type monitorTerm struct {
+	Monitor
 	proxies proxyCache
 	running sync.WaitGroup
 
@@ -50,20 +50,20 @@ type judgeTerm struct {
 	observers map[string]*observer // by service ID
 }
 
-func (t *judgeTerm) plan(ctx context.Context, v *state.View, serviceID string, now time.Time) controller.Result {
+func (t *monitorTerm) plan(ctx context.Context, v *state.View, serviceID string, now time.Time) controller.Result {
 	s, stored := v.Service(serviceID), v.Verdict(serviceID)
-	if s == nil || (!isOpen(v, s) && !isOnProbation(v, s, now)) {
+	if s == nil || (!isOpen(v, s) && !isWatched(v, s, now)) {
 		t.stopObserver(serviceID)
 		if s == nil && stored != nil {
 			return controller.Result{Changes: []state.Change{state.Delete(state.KindVerdict, serviceID)}}
 		}
 		return controller.Result{}
 	}
-	found := t.evidenceOf(ctx, s)
+	found := t.observationsOf(ctx, v, s)
 	if found == nil {
 		return controller.Result{Due: now.Add(baselinePoll)}
 	}
-	c := ruling{view: v, service: s, verdict: v.NextVerdict(s), evidence: *found, now: now, due: now.Add(pollInterval)}
+	c := evaluation{view: v, service: s, verdict: v.NextVerdict(s), observed: *found, now: now, due: now.Add(pollInterval)}
 	switch {
 	case !stored.IsAbout(s.Trial):
 		c.verdict.Baseline = found.baseline
@@ -75,7 +75,7 @@ func (t *judgeTerm) plan(ctx context.Context, v *state.View, serviceID string, n
 			return controller.Result{Changes: changes, Committed: func() { t.Log.Warn("service update failed", "service", serviceID) }}
 		}
 	default:
-		c.review()
+		c.watch()
 	}
 	if !c.verdict.Result.Is(api.VerdictPending) {
 		c.due = now.Add(usage.RecentWindow / 2)
@@ -86,11 +86,12 @@ func (t *judgeTerm) plan(ctx context.Context, v *state.View, serviceID string, n
 	return controller.Result{Changes: []state.Change{state.Put(c.verdict)}, Due: c.due}
 }
 
-// evidenceOf starts the observer of a routed service if necessary, and returns nil until that has taken a round.
-func (t *judgeTerm) evidenceOf(ctx context.Context, s *state.Service) *evidence {
-	if !s.Routed() {
+// observationsOf starts the observer of a service with routes or ports if necessary, and returns nil until that has taken a round.
+func (t *monitorTerm) observationsOf(ctx context.Context, v *state.View, s *state.Service) *observations {
+	needsPorts := s.ComparesPorts() && !v.Verdict(s.ID).IsAbout(s.Trial)
+	if !s.Routed() && !needsPorts {
 		t.stopObserver(s.ID)
-		return &evidence{}
+		return &observations{}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -101,13 +102,13 @@ func (t *judgeTerm) evidenceOf(ctx context.Context, s *state.Service) *evidence 
 		o.stop()
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	o := &observer{Judge: t.Judge, proxies: t.proxies, serviceID: s.ID, trial: *s.Trial, stop: cancel}
+	o := &observer{Monitor: t.Monitor, proxies: t.proxies, serviceID: s.ID, trial: *s.Trial, stop: cancel}
 	t.observers[s.ID] = o
 	t.running.Go(func() { o.run(ctx) })
 	return nil
 }
 
-func (t *judgeTerm) stopObserver(serviceID string) {
+func (t *monitorTerm) stopObserver(serviceID string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if o := t.observers[serviceID]; o != nil {
@@ -116,7 +117,7 @@ func (t *judgeTerm) stopObserver(serviceID string) {
 	}
 }
 
-func markJudged(v *state.View, dirty map[string]bool) {
+func markMonitored(v *state.View, dirty map[string]bool) {
 	for s := range v.Services() {
 		if s.Trial != nil {
 			dirty[s.ID] = true

@@ -55,9 +55,9 @@ func (v *version) report(revision uint64, now time.Time) usage.Requests {
 	return usage.Requests{ServiceID: "web", Revision: revision, Total: usage.Counts{}.Plus(v.total), Open: ages}
 }
 
-// simulate sends 50 requests a second to a canary at 25% and 50% for 20 s each, and returns the verdict that ends it.
+// simulate sends 50 requests a second to a canary at 25% and 50% for 20 s each, and returns the result that ends it.
 // A second node reports as version 1.0.0 does, without trials.
-func simulate(seed uint64, oldKinds, canaryKinds []requestKind) (v verdict) {
+func simulate(seed uint64, oldKinds, canaryKinds []requestKind) (v stepResult) {
 	const hold = 20 * time.Second
 	random := rand.New(rand.NewPCG(seed, 2))
 	old, canary := &version{kinds: oldKinds}, &version{kinds: canaryKinds}
@@ -66,7 +66,7 @@ func simulate(seed uint64, oldKinds, canaryKinds []requestKind) (v verdict) {
 		w := windowAt(weight)
 		w.status.Since = now
 		w.status.Strategy.Canary.Hold = hold
-		for held := time.Duration(0); held <= hold || v.doubt != ""; held += time.Second {
+		for held := time.Duration(0); held <= hold || v.decision == wait; held += time.Second {
 			for range 50 {
 				to := old
 				if random.IntN(100) < weight {
@@ -80,7 +80,7 @@ func simulate(seed uint64, oldKinds, canaryKinds []requestKind) (v verdict) {
 				"new": {old.report(1, now), canary.report(2, now)},
 				"old": {{ServiceID: "web", Revision: 1, Total: usage.Counts{Requests: seconds, Latency: []uint64{seconds}}}},
 			}, now))
-			if v = w.judge(); v.failure != "" || held == patience*hold {
+			if v = w.evaluate(); v.decision == fail || held == patience*hold {
 				return v
 			}
 		}
@@ -88,7 +88,7 @@ func simulate(seed uint64, oldKinds, canaryKinds []requestKind) (v verdict) {
 	return v
 }
 
-func TestReleasesAreJudgedByWhatClientsGot(t *testing.T) {
+func TestReleasesAreEvaluatedByWhatClientsGot(t *testing.T) {
 	t.Parallel()
 	type kinds = []requestKind
 	slow := func(percent int, took time.Duration) requestKind { return requestKind{percent: percent, took: took} }
@@ -122,9 +122,9 @@ func TestReleasesAreJudgedByWhatClientsGot(t *testing.T) {
 		passed, aborted := 0, 0
 		for seed := range uint64(100) {
 			switch v := simulate(seed, c.old, c.canary); {
-			case v == verdict{}:
+			case v == stepResult{}:
 				passed++
-			case v.failure != "" && strings.Contains(v.failure, c.failure):
+			case v.decision == fail && strings.Contains(v.message, c.failure):
 				aborted++
 			}
 		}
@@ -142,7 +142,7 @@ func TestFailuresThatOutnumberRequestsAbort(t *testing.T) {
 	for range 10 {
 		w.add(sample{old: usage.Counts{Requests: 10}, canary: usage.Counts{Requests: 10, Failures: 11}})
 	}
-	if v := w.judge(); !strings.HasPrefix(v.failure, "100.0%") {
+	if v := w.evaluate(); v.decision != fail || !strings.HasPrefix(v.message, "100.0%") {
 		t.Errorf("got %+v", v)
 	}
 }

@@ -11,26 +11,26 @@ import (
 )
 
 const (
-	// probationTime is for how long after its verdict a version is blamed for new failures.
-	probationTime = 15 * time.Minute
+	// watchTime is for how long after its verdict a version counts as the cause of new failures.
+	watchTime = 15 * time.Minute
 	// regressionTime is how long a rise in errors must last.
 	regressionTime = 30 * time.Second
 	// regressionCrashes excuses a single one, which may have any cause.
 	regressionCrashes = 2
-	// batchRequests are judged together. On a quiet service, they take several rounds.
+	// batchRequests are evaluated together. On a quiet service, they take several rounds.
 	batchRequests = 10
 )
 
-// probation follows the requests of a version that has passed.
-type probation struct {
+// regressionWatch follows the requests of a version that has passed.
+type regressionWatch struct {
 	counted *state.RequestCount // the totals at the end of the last batch
 	run     ratio               // the batches since errors rose
-	errors  suspicion
+	errors  health
 	// worksSince is when the current series of good batches began.
 	worksSince time.Time
 }
 
-func (p probation) add(t traffic, b state.Baseline, now time.Time) probation {
+func (p regressionWatch) add(t traffic, b state.Baseline, now time.Time) regressionWatch {
 	total := t.updatedTotal
 	if p.counted == nil || total.Requests < p.counted.Requests || total.Failures < p.counted.Failures { // a proxy is missing
 		p.counted = &total
@@ -45,28 +45,28 @@ func (p probation) add(t traffic, b state.Baseline, now time.Time) probation {
 	limit := allowedShare(oldShare, errorMargin)
 	hasBaseline := b.Total.Requests+b.Recent.Requests > 0 || len(b.Routes) > 0
 	if batch.share() <= limit || !hasBaseline {
-		return probation{counted: &total, worksSince: cmp.Or(p.worksSince, now)}
+		return regressionWatch{counted: &total, worksSince: cmp.Or(p.worksSince, now)}
 	}
 	run := ratio{p.run.bad + batch.bad, p.run.all + batch.all}
-	found := suspicion{
-		reason: api.VerdictServerErrors, isCertain: run.evidence(limit) >= worseEvidence,
+	found := health{
+		state: stateOf(run.significance(limit) >= worseSignificance), reason: api.VerdictServerErrors,
 		message: fmt.Sprintf("%.0f%% of its requests fail, against %.0f%% before the update", 100*run.share(), 100*oldShare),
 	}
 	if b.Total.Requests+b.Recent.Requests == 0 {
 		found.message = fmt.Sprintf("%.0f%% of its requests fail; the version before it passed its checks, but had no requests to compare", 100*run.share())
 	}
-	return probation{counted: &total, run: run, errors: found.following(p.errors, now)}
+	return regressionWatch{counted: &total, run: run, errors: found.following(p.errors, now)}
 }
 
-// isOnProbation is also true for a regression that has outlasted the period, so that its end is seen.
-func isOnProbation(v *state.View, s *state.Service, now time.Time) bool {
+// isWatched is also true for a regression that has outlasted the period, so that its end is seen.
+func isWatched(v *state.View, s *state.Service, now time.Time) bool {
 	verdict := v.VerdictOf(s)
-	isRecent := verdict.Is(api.VerdictPassed) && verdict.Previous != 0 && now.Sub(verdict.DecidedAt) < probationTime
+	isRecent := verdict.Is(api.VerdictPassed) && verdict.Previous != 0 && now.Sub(verdict.DecidedAt) < watchTime
 	return isRecent || verdict.Is(api.VerdictRegressed)
 }
 
-// review names a version that goes bad after it has passed. It never rolls back, because the deploy has reported success.
-func (c *ruling) review() {
+// watch marks a version that goes bad after it has passed. The stack's controller decides whether that is rolled back.
+func (c *evaluation) watch() {
 	result := &c.verdict.Result
 	counts := query.Deref(c.view.FailureCount(c.service.ID))
 	since := c.now.Add(-query.CrashingFor)
@@ -74,7 +74,7 @@ func (c *ruling) review() {
 		since = result.DecidedAt
 	}
 	crashes := crashesBetween(counts, since, c.now)
-	p := c.evidence.probation
+	p := c.observed.regression
 	switch {
 	case result.State == api.VerdictRegressed:
 		worksAgain := !p.worksSince.IsZero() && c.now.Sub(p.worksSince) >= regressionTime
@@ -83,7 +83,7 @@ func (c *ruling) review() {
 		}
 	case crashes >= regressionCrashes && !c.verdict.Baseline.Crashing:
 		c.set(api.VerdictRegressed, api.VerdictTaskFailed, "its tasks keep failing: "+counts.Last.Message)
-	case p.errors.isCertain && p.errors.seenAt.Sub(p.errors.since) >= regressionTime && isChecked(c.service):
+	case check{health: p.errors, deadlines: deadlines{unhealthy: regressionTime}}.decide() == fail && isChecked(c.service):
 		c.set(api.VerdictRegressed, p.errors.reason, p.errors.message)
 	}
 }
@@ -102,6 +102,6 @@ func wasCrashing(v *state.View, s *state.Service) bool {
 	counts := query.Deref(v.FailureCount(s.ID))
 	crashed, previous := v.Revision(s.ID, counts.CrashedRevision), v.Revision(s.ID, s.Trial.Previous)
 	began := s.Trial.StartedAt
-	isRepeated := crashesBetween(counts, began.Add(-probationTime), began) >= regressionCrashes
+	isRepeated := crashesBetween(counts, began.Add(-watchTime), began) >= regressionCrashes
 	return isRepeated && previous != nil && crashed.SameVersion(&previous.Spec, previous.Run)
 }
