@@ -141,7 +141,7 @@ func editedSpec(r request, spec swarm.ServiceSpec) (_ swarm.ServiceSpec, err err
 	spec.TaskTemplate.ContainerSpec = &container
 	if image := r.text("image"); image != "" {
 		if _, err := reference.ParseNormalizedNamed(image); err != nil {
-			return spec, apierr.Invalid("invalid image %.200q: use a name such as nginx:1.27", image)
+			return spec, apierr.Invalid("invalid image %.200q: use a name such as nginx:stable", image)
 		}
 		container.Image = image
 	}

@@ -23,7 +23,7 @@ import (
 func TestGuides(t *testing.T) {
 	t.Parallel()
 	s := harness.NewSite(t, 4)
-	StandIn(t, s, "nginx:1.27", debian.Nginx())
+	StandIn(t, s, "nginx:stable", debian.Nginx())
 	StandIn(t, s, "postgres:17", debian.PostgreSQL())
 	for _, h := range s.Hosts() {
 		harness.StartDaemon(t, h)

@@ -10,7 +10,7 @@ import (
 
 const onCallCompose = `services:
   web:
-    image: nginx:1.27
+    image: nginx:stable
     environment: [VERSION]
     volumes: ["uploads:/uploads"]
     x-route: ${DOMAIN}:80,tls=internal

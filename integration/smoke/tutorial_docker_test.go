@@ -25,7 +25,7 @@ func TestTutorial(t *testing.T) {
 	}
 	t.Parallel()
 	s := harness.NewSite(t, 4)
-	guide.StandIn(t, s, "nginx:1.27", debian.Nginx())
+	guide.StandIn(t, s, "nginx:stable", debian.Nginx())
 	r, entry := guide.NewReader(t, s), s.Host(3).Addr
 	key, err := s.Host(4).SSHClient(t.Context(), "")
 	harness.Must(t, err)

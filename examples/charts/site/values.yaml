@@ -1,4 +1,4 @@
-image: nginx:1.27
+image: nginx:stable
 replicas: 1
 # The name that the Ingress serves, over plain HTTP.
 host: site.example.com

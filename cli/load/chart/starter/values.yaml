@@ -1,4 +1,4 @@
-image: nginx:1.28
+image: nginx:stable
 replicas: 1
 # The published port, or 0 for none.
 port: 8080
