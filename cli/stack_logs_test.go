@@ -62,3 +62,26 @@ func TestLogsReportADenial(t *testing.T) {
 		t.Errorf("exit %d, stderr %q", code, stderr)
 	}
 }
+
+func TestLogsFindARemovedStack(t *testing.T) {
+	f := newFakeServer(t)
+	f.streams = func(w http.ResponseWriter, r *http.Request, path string) bool {
+		switch {
+		case path != tasklog.Path:
+			return false
+		case r.URL.Query().Get("stack") == "gone":
+			writeLog(w, tasklog.Line{Source: &tasklog.Source{ID: "c"}, Text: []byte("saved")})
+		default:
+			_, _ = w.Write(tasklog.AppendRecord(nil, tasklog.Record{End: &tasklog.End{}}))
+		}
+		return true
+	}
+	if stdout, stderr, code := f.run(t, "logs", "--raw", "--since", "1h", "gone"); code != 0 || stdout != "saved\n" || stderr != "" {
+		t.Errorf("exit %d, stderr %q, stdout %q", code, stderr, stdout)
+	}
+	for _, command := range []string{"logs --since 1h unknown", "service logs --since 1h gone"} {
+		if stdout, stderr, code := f.run(t, strings.Fields(command)...); code != 1 || !strings.Contains(stderr, "no saved log") {
+			t.Errorf("%s: exit %d, stderr %q, stdout %q", command, code, stderr, stdout)
+		}
+	}
+}

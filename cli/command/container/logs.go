@@ -173,8 +173,11 @@ func otherLogs(ctx context.Context, s *command.Shell, api *client.Client, l *Log
 			return err
 		}
 	}
-	if hasTaskID := strings.Count(byName.Service, ".") == 2; hasTaskID || q.Searches() {
-		if err := l.Print(ctx, s, api, byName); q.Searches() || !errdefs.IsNotFound(err) {
+	if q.Searches() {
+		return removedLogs(ctx, s, api, l, byName, containers)
+	}
+	if hasTaskID := strings.Count(byName.Service, ".") == 2; hasTaskID {
+		if err := l.Print(ctx, s, api, byName); !errdefs.IsNotFound(err) {
 			return err
 		}
 	}
@@ -182,6 +185,24 @@ func otherLogs(ctx context.Context, s *command.Shell, api *client.Client, l *Log
 		return errdefs.ErrNotFound.WithMessage("no such stack, service, task or container: " + ref + "; for one that was removed, add --since 7d")
 	}
 	return errdefs.ErrNotFound.WithMessage("no such task or service: " + ref)
+}
+
+// removedLogs searches for a service that had the query's name, and then for such a stack.
+func removedLogs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, q tasklog.Query, stacks bool) error {
+	mayBeStack := stacks && q.Revision == 0 && !strings.Contains(q.Service, ".")
+	if !mayBeStack {
+		return l.Print(ctx, s, api, q)
+	}
+	if err := l.Print(ctx, s, api, q); !errdefs.IsNotFound(err) {
+		return err
+	}
+	q.Stack = q.Service
+	q.Service = ""
+	err := l.Print(ctx, s, api, q)
+	if errdefs.IsNotFound(err) {
+		return errdefs.ErrNotFound.WithMessage("no such stack, service or task, and no saved log of one: " + q.Stack)
+	}
+	return err
 }
 
 // HasTTY reports whether the container has a terminal, so that its log is not multiplexed.
@@ -196,10 +217,12 @@ func containerLogs(ctx context.Context, s *command.Shell, api *client.Client, l 
 	if err != nil {
 		return err
 	}
-	if q.Grep != "" || q.Revision != 0 {
-		if q.Task = taskOf(c); q.Task == "" {
-			return apierr.Invalid("--grep and --revision need a service or a task, and %s is another container; pipe its log to grep", ref)
-		}
+	q.Task = taskOf(c)
+	needsTask := q.Grep != "" || q.Revision != 0
+	if needsTask && q.Task == "" {
+		return apierr.Invalid("--grep and --revision need a service or a task, and %s is another container; pipe its log to grep", ref)
+	}
+	if q.Searches() && q.Task != "" { // unlike the engine, a search reports what is missing
 		q.Container = cmp.Or(c.Config.Labels[runspec.ContainerLabel], "main")
 		l.Raw = true
 		return l.Print(ctx, s, api, q)
