@@ -18,6 +18,7 @@ import (
 	"shoal/worker/engine"
 	"shoal/worker/executor"
 	"shoal/worker/logstore"
+	"shoal/worker/logstore/logfile"
 	"shoal/worker/usage"
 )
 
@@ -43,10 +44,11 @@ func (w *Worker) openLogStore() {
 	})
 }
 
-func (w *Worker) saveLog(ctx context.Context, containerID string) {
-	if w.logs != nil {
-		w.logs.Save(ctx, containerID)
+func (w *Worker) saveLog(ctx context.Context, containerID string) error {
+	if w.logs == nil {
+		return nil
 	}
+	return w.logs.Save(ctx, containerID)
 }
 
 // SearchLogs serves a tasklog.Search. Only a real engine has logs.
@@ -101,6 +103,7 @@ func (e logEngine) Container(ctx context.Context, id string) (logstore.Container
 		return logstore.Container{}, errdefs.ErrNotFound
 	}
 	return logstore.Container{
-		Source: source, IsExempt: isExempt, TTY: info.TTY, CreatedAt: info.CreatedAt, FinishedAt: info.FinishedAt, IsRotated: info.IsRotated,
+		Source: source, IsExempt: isExempt, TTY: info.TTY, CreatedAt: info.CreatedAt, FinishedAt: info.FinishedAt,
+		Files: logfile.Config{Dir: info.Dir, Driver: info.Config.Type, Options: info.Config.Config, IsRunning: info.FinishedAt.IsZero()},
 	}, nil
 }

@@ -116,18 +116,23 @@ func (c Container) Lines(ctx context.Context, f Filter) Lines {
 	}, f.Tail)
 }
 
-// Read yields the lines of the engine's response to an EngineQuery. It sets the details of the source.
+// Read yields the lines of the engine's response to an EngineQuery.
 func (c Container) Read(body io.Reader) Lines {
 	return func(yield func(tasklog.Line, error) bool) {
 		for e, err := range dockerlog.NewReader(body, !c.TTY, true).Entries() {
-			if c.Source.Details == "" {
-				c.Source.Details = string(e.Attrs)
-			}
-			if !yield(tasklog.Line{Source: c.Source, Time: e.Time, Stderr: e.Stderr, Text: e.Text, Partial: e.Partial}, err) {
+			if !yield(LineOf(c.Source, e), err) {
 				return
 			}
 		}
 	}
+}
+
+// LineOf returns an entry as a line of a source, and sets the details of that source.
+func LineOf(source *tasklog.Source, e dockerlog.Entry) tasklog.Line {
+	if source.Details == "" {
+		source.Details = string(e.Attrs)
+	}
+	return tasklog.Line{Source: source, Time: e.Time, Stderr: e.Stderr, Text: e.Text, Partial: e.Partial}
 }
 
 // EngineQuery asks an engine for all lines in a range, whose ends may be zero.

@@ -50,6 +50,7 @@ func savedLogs(t *testing.T, s *harness.Site) {
 	harness.AwaitOutput(t, h2, "logs --grep dump logs_talk", "logs_talk-run-", "| rows of a dump")
 	harness.AwaitOutput(t, h2, "history logs", "started the one-off task logs_talk-run-")
 
+	t.Run("MissingLines", func(t *testing.T) { logsSayWhatIsMissing(t, s) })
 	t.Run("NoisyService", func(t *testing.T) { noisyService(t, s) })
 	for _, h := range []*lab.Host{h1, h2} {
 		harness.Must(t, h.Daemon().Kill9())

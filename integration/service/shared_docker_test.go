@@ -37,7 +37,8 @@ func TestTasks(t *testing.T) {
 // TestWorkloads runs its scenarios on three managers.
 func TestWorkloads(t *testing.T) {
 	t.Parallel()
-	s := harness.FormSite(t, 3, 3)
+	smallLogs := lab.HostConfig{EngineArgs: []string{"--log-opt", "max-size=30k"}}
+	s := harness.FormSite(t, 3, 3, lab.HostConfig{}, smallLogs, lab.HostConfig{})
 	s.Alone(t, "Stateful", statefulService)
 	s.Alone(t, "SavedLogs", savedLogs)
 	s.Alone(t, "ScheduledJobs", scheduledJobs) // last: it kills the leader

@@ -1,12 +1,11 @@
 package engine
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"net/url"
-	"os"
-	"strconv"
+	"path/filepath"
 	"time"
 
 	"github.com/docker/docker/api/types/container"
@@ -18,8 +17,10 @@ type LogInfo struct {
 	TTY        bool
 	CreatedAt  time.Time
 	FinishedAt time.Time // zero unless it has stopped
-	// IsRotated means that a json-file log has as many files as it may have, so that earlier ones may be gone.
-	IsRotated bool
+	// Dir is the engine's directory for the container, or "" if it has never been started.
+	Dir string
+	// Config includes the options of the engine's daemon.json.
+	Config container.LogConfig
 }
 
 // LogInfo inspects a container.
@@ -32,7 +33,10 @@ func (e *Engine) LogInfo(ctx context.Context, id string) (LogInfo, error) {
 	if err != nil {
 		return LogInfo{}, err
 	}
-	info := LogInfo{Summary: c.Summary, TTY: got.Config.Tty, IsRotated: isRotated(got)}
+	info := LogInfo{Summary: c.Summary, TTY: got.Config.Tty, Dir: containerDir(got)}
+	if got.HostConfig != nil {
+		info.Config = got.HostConfig.LogConfig
+	}
 	info.CreatedAt, _ = time.Parse(time.RFC3339Nano, got.Created) // a zero time excludes no range
 	if !got.State.Running {
 		info.FinishedAt, _ = time.Parse(time.RFC3339Nano, got.State.FinishedAt)
@@ -40,15 +44,14 @@ func (e *Engine) LogInfo(ctx context.Context, id string) (LogInfo, error) {
 	return info, nil
 }
 
-func isRotated(c container.InspectResponse) bool {
-	if c.HostConfig == nil || c.LogPath == "" {
-		return false
+// containerDir derives the directory from the files that the engine reports in it. Only json-file has a LogPath, and
+// the HostnamePath is that of another container if the two share a network namespace.
+func containerDir(c container.InspectResponse) string {
+	path := cmp.Or(c.LogPath, c.HostnamePath)
+	if path == "" {
+		return ""
 	}
-	files, _ := strconv.Atoi(c.HostConfig.LogConfig.Config["max-file"])
-	oldest := fmt.Sprintf("%s.%d", c.LogPath, files-1)
-	_, plain := os.Stat(oldest)
-	_, compressed := os.Stat(oldest + ".gz")
-	return plain == nil || compressed == nil
+	return filepath.Join(filepath.Dir(filepath.Dir(path)), c.ID)
 }
 
 // Logs returns both streams of a log with timestamps and details. Of the query it uses since, until and tail.

@@ -98,8 +98,8 @@ type Config struct {
 	Fetch func(ctx context.Context, imageID string) (io.ReadCloser, error)
 	// FetchMissing is tried before Fetch, and may leave out layers that the engine has. It may be nil.
 	FetchMissing func(ctx context.Context, imageID string) (io.ReadCloser, error)
-	// SaveLog is called before a container is removed. Optional.
-	SaveLog func(ctx context.Context, containerID string)
+	// SaveLog is called before a container is removed. An error postpones the removal. Optional.
+	SaveLog func(ctx context.Context, containerID string) error
 	// Report is told each new status of a task, in order and from one
 	// goroutine. It must not block. Required.
 	Report func(taskID string, s taskstate.Status)

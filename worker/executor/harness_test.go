@@ -31,6 +31,7 @@ type harness struct {
 	files    Files   // nil: none
 	fetch    func(ctx context.Context, imageID string) (io.ReadCloser, error)
 	dial     func(context.Context, assignment.Task, netip.AddrPort) error // nil: ports are not checked
+	saveLog  func(ctx context.Context, containerID string) error          // nil: logs are not saved
 	response atomic.Int32                                                 // of all tasks
 	cancel   context.CancelFunc
 	ended    chan struct{}
@@ -67,7 +68,7 @@ func (h *harness) boot() {
 	x, err := New(Config{
 		Engine: h.fake, NodeID: testNode, ClusterID: testCluster, Network: h.net, Values: h.values, Files: h.files, Fetch: h.fetch, Report: h.report,
 		Backlog: func(int) (int, error) { return 0, nil },
-		Log:     discard(), DialMesh: h.dial,
+		Log:     discard(), DialMesh: h.dial, SaveLog: h.saveLog,
 		SendRequest: func(context.Context, netip.Addr, assignment.RouteRequest) assignment.Response {
 			return assignment.Response(h.response.Load())
 		},

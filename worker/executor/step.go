@@ -138,7 +138,9 @@ func (e *Executor) do(ctx context.Context, o order) (*engine.Container, error) {
 		return e.slotted(ctx, o, stopTime+graceOf(o.task), e.stop)
 	case remove:
 		if e.cfg.SaveLog != nil { // without a slot, which a new task may need
-			e.cfg.SaveLog(ctx, o.id)
+			if err := e.cfg.SaveLog(ctx, o.id); err != nil {
+				return nil, err
+			}
 		}
 		return e.slotted(ctx, o, makeTime, e.remove)
 	case look:

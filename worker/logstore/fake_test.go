@@ -27,6 +27,8 @@ type fakeContainer struct {
 	lines   []tasklog.Line
 	openErr error
 	readErr error // after the lines
+
+	inspectDelay time.Duration
 }
 
 // node is a store with its engine.
@@ -38,6 +40,7 @@ type node struct {
 	mu         sync.Mutex
 	containers map[string]*fakeContainer
 	free       int64
+	listErr    error
 }
 
 const diskSize = 100 << 30
@@ -74,7 +77,9 @@ func (n *node) run(id, service string, texts ...string) *fakeContainer {
 }
 
 func (n *node) remove(id string) {
-	n.Save(n.t.Context(), id)
+	if err := n.Save(n.t.Context(), id); err != nil {
+		n.t.Fatal(err)
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.containers, id)
@@ -86,7 +91,7 @@ func (n *node) Sources(context.Context) (sources []tasklog.Source, _ error) {
 	for _, c := range n.containers {
 		sources = append(sources, c.Source)
 	}
-	return sources, nil
+	return sources, n.listErr
 }
 
 func (n *node) find(id string) (*fakeContainer, error) {
@@ -98,21 +103,26 @@ func (n *node) find(id string) (*fakeContainer, error) {
 	return nil, errdefs.ErrNotFound
 }
 
-func (n *node) Container(_ context.Context, id string) (Container, error) {
+func (n *node) Container(ctx context.Context, id string) (Container, error) {
 	c, err := n.find(id)
 	if err != nil {
 		return Container{}, err
 	}
-	return c.Container, nil
+	select {
+	case <-time.After(c.inspectDelay):
+		return c.Container, nil
+	case <-ctx.Done():
+		return Container{}, ctx.Err()
+	}
 }
 
-func (n *node) Logs(_ context.Context, id string, query url.Values) (io.ReadCloser, error) {
+func (n *node) Logs(ctx context.Context, id string, query url.Values) (io.ReadCloser, error) {
 	c, err := n.find(id)
 	if err != nil {
 		return nil, err
 	}
-	if c.openErr != nil {
-		return nil, c.openErr
+	if err := errors.Join(c.openErr, ctx.Err()); err != nil {
+		return nil, err
 	}
 	lines := c.lines
 	if tail, err := strconv.Atoi(query.Get("tail")); err == nil {

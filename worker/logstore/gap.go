@@ -1,15 +1,14 @@
 package logstore
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"time"
 
 	"shoal/api/tasklog"
-	"shoal/core/logsearch"
 	"shoal/internal/text/timeutil"
+	"shoal/worker/logstore/logfile"
 )
 
 // Except for tasklog.NoLog, the messages of gaps continue a sentence that the manager starts with the node's name.
@@ -18,8 +17,30 @@ const (
 	offMessage     = "keeps no logs of removed tasks; set log-retention: 7d in its /etc/shoal/daemon.yaml and restart shoal"
 )
 
-func rotatedMessage(service string) string {
-	return "has rotated a log of " + service + "; the logging options max-size and max-file keep more"
+// markerOf returns the marker for lines that the engine's files lack.
+func markerOf(source tasklog.Source, loss *logfile.Loss) segment {
+	marker := segment{Source: source, End: loss.Until, Lost: tasklog.Rotated, IsUncertain: loss.Cause == logfile.PossiblyRotated}
+	if loss.Cause == logfile.Damaged {
+		marker.Lost = tasklog.Damaged
+	}
+	return marker
+}
+
+func (s *Store) markerMessage(g *segment) string {
+	const keepMore = "; the logging options max-size and max-file keep more"
+	switch {
+	case g.Lost == tasklog.Evicted:
+		return evictedMessage
+	case g.Lost == tasklog.Rotated && g.IsUncertain:
+		return "may have rotated away earlier lines of " + g.Source.Service + keepMore
+	case g.Lost == tasklog.Rotated:
+		return "has rotated a log of " + g.Source.Service + keepMore
+	case g.Lost == tasklog.Damaged:
+		return "has skipped a damaged part of a log of " + g.Source.Service + ", such as a power cut leaves"
+	case s.retention == 0:
+		return offMessage
+	}
+	return "could not save a log of " + g.Source.Service + "; its daemon has logged why"
 }
 
 func (s *search) report(reason tasklog.Reason, until time.Time, message string) {
@@ -45,17 +66,13 @@ func (s *search) reportFile(g *segment, err error) {
 	s.report(tasklog.Damaged, g.End, fmt.Sprintf("cannot read all of a saved log of %s: %v", g.Source.Service, err))
 }
 
-func (s *search) reportMarker(g *segment) {
-	message := "could not save a log of " + g.Source.Service + "; its daemon has logged why"
-	switch {
-	case g.Lost == tasklog.Evicted:
-		message = evictedMessage
-	case g.Lost == tasklog.Rotated:
-		message = rotatedMessage(g.Source.Service)
-	case s.retention == 0:
-		message = offMessage
+// reportMarker reports a marker in the range. Unless removed tasks are searched, it is of a task that was asked for.
+func (s *search) reportMarker(g *segment, isLive bool) {
+	readsAllSavedLines := !isLive && s.filter.Tail == nil && s.request.Selects(&g.Source)
+	isRelevant := s.request.Removed || readsAllSavedLines
+	if isRelevant && !g.End.Before(s.filter.Since) {
+		s.report(g.Lost, g.End, s.markerMessage(g))
 	}
-	s.reportLoss(g.Lost, g.End, message)
 }
 
 // reportRetention reports the times of which the node has no markers either.
@@ -84,17 +101,4 @@ func formatDays(d time.Duration) string {
 		return fmt.Sprintf("%dd", d/day)
 	}
 	return timeutil.FormatDuration(d)
-}
-
-// reportRotation reports the time of the first line that the engine still has of a container.
-func (s *search) reportRotation(ctx context.Context, c *Container) {
-	if !c.IsRotated || !s.request.Removed {
-		return
-	}
-	for first, err := range s.liveLog(c).Lines(ctx, logsearch.Everything()) {
-		if err == nil {
-			s.reportLoss(tasklog.Rotated, first.Time, rotatedMessage(c.Service))
-		}
-		break
-	}
 }

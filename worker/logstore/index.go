@@ -19,6 +19,10 @@ const (
 	maxMarkers  = 2_000
 	// expirySlack keeps a search over exactly the retention period complete.
 	expirySlack = time.Hour
+	// floorBytes of logs stay on a disk that is low. Removing them would not cure that, and they may explain it.
+	floorBytes = 16 << 20
+	// blockSize is the least that a file takes of the disk.
+	blockSize = 4 << 10
 )
 
 func (s *Store) path(g *segment) string { return filepath.Join(s.cfg.Dir, g.fileName()) }
@@ -133,6 +137,7 @@ func (s *Store) chooseEvicted(missingSpace int64) map[*segment]bool {
 	weight := func(g *segment) int64 { return max(g.size, s.cfg.MaxBytes/maxSegments, 1) }
 	shares := map[string]*share{}
 	excess := -s.cfg.MaxBytes
+	aboveFloor := int64(-floorBytes)
 	evicted := map[*segment]bool{}
 	for _, g := range s.segments {
 		if g.Lost != "" {
@@ -145,7 +150,9 @@ func (s *Store) chooseEvicted(missingSpace int64) map[*segment]bool {
 		own.weight += weight(g)
 		own.segments = append(own.segments, g)
 		excess += weight(g)
+		aboveFloor += max(g.size, blockSize)
 	}
+	missingSpace = min(missingSpace, aboveFloor)
 	for excess > 0 || missingSpace > 0 {
 		largest := &share{}
 		for _, candidate := range shares {
@@ -161,7 +168,7 @@ func (s *Store) chooseEvicted(missingSpace int64) map[*segment]bool {
 		largest.segments = largest.segments[1:]
 		largest.weight -= weight(oldest)
 		excess -= weight(oldest)
-		missingSpace -= oldest.size
+		missingSpace -= max(oldest.size, blockSize)
 	}
 	return evicted
 }

@@ -21,6 +21,7 @@ import (
 
 	"shoal/api/tasklog"
 	"shoal/internal/host/durable"
+	"shoal/worker/logstore/logfile"
 )
 
 const (
@@ -43,8 +44,7 @@ type Container struct {
 	IsExempt       bool // its log is not saved
 	CreatedAt      time.Time
 	FinishedAt     time.Time // zero unless it has stopped
-	// IsRotated means that the engine has as many files of the log as it keeps, and may have deleted earlier ones.
-	IsRotated bool
+	Files          logfile.Config
 }
 
 // Engine is the node's Docker Engine.
@@ -53,7 +53,7 @@ type Engine interface {
 	Sources(ctx context.Context) ([]tasklog.Source, error)
 	// Container returns ErrNotFound unless there is such a container of a task, and it has been started.
 	Container(ctx context.Context, id string) (Container, error)
-	// Logs returns ErrNotImplemented for a log driver that cannot be read.
+	// Logs is for a log without files. It returns ErrNotImplemented for a log driver that cannot be read.
 	Logs(ctx context.Context, id string, query url.Values) (io.ReadCloser, error)
 }
 

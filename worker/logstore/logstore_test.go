@@ -3,6 +3,7 @@ package logstore
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -55,7 +56,9 @@ func TestSavedAndLiveLinesAreReadOnceInOrder(t *testing.T) {
 		n.run("other", "db", "secret")
 		n.remove("c")
 		n.remove("other")
-		n.Save(t.Context(), "a") // the daemon ends before the removal
+		if err := n.Save(t.Context(), "a"); err != nil { // the daemon ends before the removal
+			t.Fatal(err)
+		}
 		n.restart(nil)
 		n.search("web", lastHour()).expect(t, "start0 stop0 start1 stop1 start2 stop2")
 		n.remove("a")
@@ -76,7 +79,9 @@ func TestInterruptedSaveStartsAgain(t *testing.T) {
 	lines := randomLines(2*segmentSize + 100_000)
 	c := n.run("a", "web", lines...)
 	c.lines, c.readErr = c.lines[:len(lines)-50], context.Canceled
-	n.Save(t.Context(), "a")
+	if err := n.Save(t.Context(), "a"); !errors.Is(err, context.Canceled) {
+		t.Fatalf("the container must stay, but the error is %v", err)
+	}
 	if err := os.WriteFile(filepath.Join(n.cfg.Dir, ".half-written.zst"), []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +116,7 @@ func TestNoisyServiceEvictsOnlyItself(t *testing.T) {
 	}
 }
 
-func TestLogsExpireAndYieldDiskSpace(t *testing.T) {
+func TestLogsExpireButOutlastALowDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, nil)
 		ctx, stop := context.WithCancel(t.Context())
@@ -133,7 +138,7 @@ func TestLogsExpireAndYieldDiskSpace(t *testing.T) {
 		n.free = 2 << 30 // what a manager needs
 		n.Store.mu.Unlock()
 		time.Sleep(trimPeriod)
-		n.send(recent).expect(t, "", tasklog.Evicted)
+		n.send(recent).expect(t, "new")
 	})
 }
 
@@ -146,8 +151,7 @@ func TestWhatIsNotSaved(t *testing.T) {
 		"exempt":          {change: func(_ *node, c *fakeContainer) { c.IsExempt = true }},
 		"log driver none": {change: func(_ *node, c *fakeContainer) { c.openErr = errdefs.ErrNotImplemented }},
 		"broken log":      {func(_ *node, c *fakeContainer) { c.readErr = io.ErrClosedPipe }, "one", []tasklog.Reason{tasklog.NotSaved}},
-		"rotated":         {func(_ *node, c *fakeContainer) { c.IsRotated = true }, "one", []tasklog.Reason{tasklog.Rotated}},
-		"low disk":        {func(n *node, _ *fakeContainer) { n.free = 0 }, "", []tasklog.Reason{tasklog.Evicted}},
+		"low disk":        {func(n *node, _ *fakeContainer) { n.free = 0 }, "one", nil},
 		"failed write":    {func(n *node, _ *fakeContainer) { _ = os.RemoveAll(n.cfg.Dir) }, "", []tasklog.Reason{tasklog.NotSaved}},
 		"deleted stack":   {change: func(n *node, _ *fakeContainer) { _, _ = n.Delete(t.Context(), tasklog.Deletion{Stack: "shop"}) }},
 	} {

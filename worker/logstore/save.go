@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,43 +11,59 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/tasklog"
-	"shoal/core/logsearch"
-	"shoal/internal/host/durable"
 )
 
 const (
-	// maxSaveTime bounds the saving of a log that has no size limit.
-	maxSaveTime = 2 * time.Minute
-	inspectTime = 5 * time.Second
+	inspectTime = time.Minute
+	listTime    = 5 * time.Second
 )
 
-// Save saves the log of a container that is about to be removed. If that fails or ctx times out, it records the gap.
-// If ctx is canceled, the container must stay until Save has been called again.
-func (s *Store) Save(ctx context.Context, id string) {
+// Save saves the log of a container that is about to be removed, from its newest lines to its oldest. If that fails or
+// ctx times out, it records the gap. It returns an error if it has done neither, and the container must then stay.
+func (s *Store) Save(ctx context.Context, id string) error {
 	s.load()
-	inspecting, cancel := context.WithTimeout(context.WithoutCancel(ctx), inspectTime) // a gap needs it too
+	inspecting, cancel := context.WithTimeout(ctx, inspectTime)
 	defer cancel()
 	c, err := s.cfg.Engine.Container(inspecting, id)
-	if errdefs.IsNotFound(err) {
-		return
-	}
-	if err != nil { // the removal fails too, and is retried
-		s.cfg.Log.Debug("cannot inspect a container to save its log", "container", id, "error", err)
-		return
-	}
-	if c.IsExempt {
-		return
-	}
-	if s.retention == 0 {
-		s.markUnsaved(c)
-		return
+	switch {
+	case errdefs.IsNotFound(err):
+		return nil
+	case err != nil:
+		return s.recordUninspected(ctx, id, err)
+	case c.IsExempt:
+		return nil
+	case s.retention == 0:
+		s.markUnsaved(c.Source, c.FinishedAt)
+		return nil
 	}
 	if err := s.lock(ctx, id); err != nil {
-		s.recordFailure(c, err)
-		return
+		return s.recordFailure(c.Source, c.FinishedAt, err)
 	}
 	defer s.unlock(id)
-	s.recordFailure(c, s.save(ctx, c))
+	return s.save(ctx, c)
+}
+
+// recordUninspected records the gap with what the list of containers says, for which the engine locks none of them.
+// A container that can never be inspected is thus still removed.
+func (s *Store) recordUninspected(ctx context.Context, id string, cause error) error {
+	if s.isSaved(id) {
+		return nil
+	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return ctx.Err()
+	}
+	listing, cancel := context.WithTimeout(context.WithoutCancel(ctx), listTime)
+	defer cancel()
+	sources, err := s.cfg.Engine.Sources(listing)
+	if err != nil {
+		return fmt.Errorf("inspect container %s to save its log: %w", id, errors.Join(cause, err))
+	}
+	for _, source := range sources {
+		if source.ID == id {
+			return s.recordFailure(source, time.Time{}, cause)
+		}
+	}
+	return nil
 }
 
 // lock waits until no other call saves the container.
@@ -76,96 +93,40 @@ func (s *Store) unlock(id string) {
 	delete(s.saving, id)
 }
 
-func (s *Store) recordFailure(c Container, err error) {
+// recordFailure records that lines are missing until a time, or until now if that is zero. It returns err instead if
+// the save was canceled.
+func (s *Store) recordFailure(source tasklog.Source, until time.Time, err error) error {
+	if errors.Is(err, context.Canceled) {
+		return err
+	}
 	hasNoLog := errdefs.IsNotImplemented(err) || errdefs.IsNotFound(err)
-	if err == nil || hasNoLog || errors.Is(err, context.Canceled) {
-		return
-	}
-	s.cfg.Log.Warn("cannot save the log of a task", "service", c.Service, "task", c.TaskID, "error", err)
-	s.markUnsaved(c)
-}
-
-func (s *Store) markUnsaved(c Container) {
-	end := c.FinishedAt
-	if end.IsZero() {
-		end = time.Now()
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.mark(segment{Source: c.Source, End: end, Lost: tasklog.NotSaved})
-}
-
-// errDeleted ends the saving of a log whose stack's logs were deleted.
-var errDeleted = errdefs.ErrNotFound.WithMessage("the logs of the stack were deleted")
-
-func (s *Store) save(ctx context.Context, c Container) error {
-	if isSaved, err := s.restart(c.ID); isSaved || err != nil {
-		return err
-	}
-	if err := s.saves.Acquire(ctx, 1); err != nil {
-		return err
-	}
-	defer s.saves.Release(1)
-	ctx, cancel := context.WithTimeout(ctx, maxSaveTime)
-	defer cancel()
-	w := &segmentWriter{}
-	var err error
-	if w.encoder, err = newEncoder(&w.compressed); err != nil {
-		return err
-	}
-	for line, err := range s.liveLog(&c).Lines(ctx, logsearch.Everything()) {
-		if err != nil {
-			return errors.Join(ctx.Err(), err, s.store(w, c))
-		}
-		if w.written >= segmentSize {
-			if err := s.store(w, c); err != nil {
-				return err
-			}
-		}
-		if err := w.add(line); err != nil {
-			return err
-		}
-	}
-	w.IsLast = true
-	return s.store(w, c)
-}
-
-// restart removes what an earlier attempt has saved of a container, unless that is its whole log.
-func (s *Store) restart(id string) (isSaved bool, _ error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.deleted[id] {
-		return false, errDeleted
-	}
-	if slices.ContainsFunc(s.segments, func(g *segment) bool { return g.Source.ID == id && g.IsLast }) {
-		return true, nil
-	}
-	return false, s.removeIf(func(g *segment) bool { return g.Source.ID == id && g.Lost == "" })
-}
-
-// store writes the lines that w has as a file.
-func (s *Store) store(w *segmentWriter, c Container) error {
-	if w.written == 0 {
-		return nil
-	}
-	w.Source = c.Source
-	g, data, err := w.finish()
-	if err != nil {
-		return err
-	}
-	g.size = int64(len(data))
-	if err := durable.Write(s.path(g), data); err != nil {
-		return fmt.Errorf("write a saved log: %w", err)
-	}
-	defer s.trim()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.insert(g)
-	if s.deleted[c.ID] {
-		return errors.Join(errDeleted, s.removeIf(func(g *segment) bool { return g.Source.ID == c.ID }))
-	}
-	if g.Number == 0 && c.IsRotated {
-		s.mark(segment{Source: c.Source, End: g.Start, Lost: tasklog.Rotated})
+	if err != nil && !hasNoLog {
+		s.cfg.Log.Warn("cannot save the log of a task", "service", source.Service, "task", source.TaskID, "error", err)
+		s.markUnsaved(source, until)
 	}
 	return nil
+}
+
+func (s *Store) markUnsaved(source tasklog.Source, until time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mark(segment{Source: source, End: cmp.Or(until, time.Now()), Lost: tasklog.NotSaved})
+}
+
+func (s *Store) save(ctx context.Context, c Container) error {
+	if s.isSaved(c.ID) {
+		return nil
+	}
+	one := &saver{Store: s, container: c}
+	err := one.run(ctx)
+	if err == nil {
+		return nil
+	}
+	return s.recordFailure(c.Source, cmp.Or(one.completeFrom, c.FinishedAt), errors.Join(ctx.Err(), err))
+}
+
+func (s *Store) isSaved(id string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.segments, func(g *segment) bool { return g.Source.ID == id && g.IsLast })
 }

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
@@ -15,6 +13,7 @@ import (
 	"shoal/api/tasklog"
 	"shoal/core/logsearch"
 	"shoal/internal/docker/dockerlog"
+	"shoal/worker/logstore/logfile"
 )
 
 // search is one request.
@@ -95,7 +94,7 @@ func (s *search) inputs(ctx context.Context) (inputs []tasklog.Input, found bool
 		id := g.Source.ID
 		switch {
 		case g.Lost != "":
-			s.reportMarker(g)
+			s.reportMarker(g, live[id])
 		case !live[id] && s.request.Selects(&g.Source):
 			if saved[id] == nil {
 				order = append(order, id)
@@ -143,21 +142,24 @@ func (s *Store) snapshot(isSelected func(*tasklog.Source) bool) (selected []*seg
 	return selected
 }
 
-func (s *Store) liveLog(c *Container) logsearch.Container {
-	open := func(ctx context.Context, query url.Values) (io.ReadCloser, error) {
-		return s.cfg.Engine.Logs(ctx, c.ID, query)
-	}
-	return logsearch.Container{Source: &c.Source, TTY: c.TTY, Open: open}
-}
-
 // liveLines reads a container's log, or what was saved of it if the container has been removed meanwhile.
 func (s *search) liveLines(ctx context.Context, c *Container) logsearch.Lines {
 	return func(yield func(tasklog.Line, error) bool) {
-		if s.engineErr != nil {
+		log, err := s.openLive(c)
+		if err != nil {
+			yield(tasklog.Line{}, err)
 			return
 		}
-		s.reportRotation(ctx, c)
-		for line, err := range s.liveLog(c).Lines(ctx, s.filter) {
+		defer log.close()
+		if _, needsEngine := log.(engineLog); needsEngine && s.engineErr != nil {
+			return
+		}
+		for line, err := range log.Lines(ctx, s.filter) {
+			if loss, isLoss := errors.AsType[*logfile.Loss](err); isLoss {
+				marker := markerOf(c.Source, loss)
+				s.report(marker.Lost, marker.End, s.markerMessage(&marker))
+				continue
+			}
 			isRemoved := errdefs.IsNotFound(err) || errdefs.IsConflict(err) // a conflict: it is being removed
 			if isRemoved {
 				isOwn := func(source *tasklog.Source) bool { return source.ID == c.ID }

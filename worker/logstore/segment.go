@@ -32,11 +32,13 @@ const (
 // segment describes a file. One that has Lost is a marker for lines that are missing until End, and has none itself.
 type segment struct {
 	Source     tasklog.Source
-	Number     int // within the container's log
+	Number     int // orders those of a container; not all numbers are used
 	Start, End time.Time
-	// IsLast means that the container's log was read to its end.
+	// IsLast means that it was the last to be written, so that the container's whole log has been saved.
 	IsLast bool           `json:",omitempty"`
 	Lost   tasklog.Reason `json:",omitempty"`
+	// IsUncertain means that a marker's lines may never have existed.
+	IsUncertain bool `json:",omitempty"`
 
 	size int64
 }
@@ -165,7 +167,7 @@ func (w *segmentWriter) add(line tasklog.Line) error {
 	if w.written == 0 || line.Time.Before(w.Start) {
 		w.Start = line.Time
 	}
-	if line.Time.After(w.End) {
+	if w.written == 0 || line.Time.After(w.End) {
 		w.End = line.Time
 	}
 	w.line = tasklog.AppendLine(w.line[:0], line)

@@ -38,8 +38,8 @@ type Config struct {
 	// Wanted reports whether a task is meant to run on this node. A writer waits for the
 	// containers of other tasks to stop. Optional.
 	Wanted func(taskID string) bool
-	// SaveLog is called before the container of a task is removed. Optional.
-	SaveLog func(ctx context.Context, containerID string)
+	// SaveLog is called before the container of a task is removed. An error postpones the removal. Optional.
+	SaveLog func(ctx context.Context, containerID string) error
 	// Tasks returns those that are assigned to this node, among which are the CSI drivers. Optional.
 	Tasks func() []assignment.Task
 	// Dial opens an HTTP/2 connection with mutual TLS to the node with that ID.

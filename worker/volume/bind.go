@@ -130,7 +130,9 @@ func (a *Agent) evict(ctx context.Context, name string) error {
 			return apierr.Unavailable("volume %s is used by the stopped container %s; remove it with docker rm", name, u.Name)
 		}
 	}
-	a.saveLogs(ctx, users)
+	if err := a.saveLogs(ctx, users); err != nil {
+		return apierr.Unavailable("remove the containers of volume %s: %v", name, err)
+	}
 	for _, u := range users {
 		if err := a.removeContainer(ctx, u.ID, name, a.engine.RemoveStopped); ignoreNotFound(err) != nil {
 			return apierr.Unavailable("remove container %s from volume %s: %v", u.Name, name, err)
@@ -140,16 +142,19 @@ func (a *Agent) evict(ctx context.Context, name string) error {
 }
 
 // saveLogs has a short time for all containers, because the service may be stopped meanwhile.
-func (a *Agent) saveLogs(ctx context.Context, users []engine.VolumeUser) {
+func (a *Agent) saveLogs(ctx context.Context, users []engine.VolumeUser) error {
 	const limit = 10 * time.Second
 	if a.cfg.SaveLog == nil {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for _, u := range users {
-		a.cfg.SaveLog(ctx, u.ID)
+		if err := a.cfg.SaveLog(ctx, u.ID); err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 // running returns the running and paused containers of an engine volume, which may be "". A host path

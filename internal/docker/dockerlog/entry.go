@@ -66,6 +66,22 @@ func (r *Reader) withoutSeams(e Entry) Entry {
 	return e
 }
 
+// Join puts the pieces of long lines together. It passes errors on, and continues after them.
+func Join(pieces iter.Seq2[Entry, error]) iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) {
+		j := joiner{yield: func(e Entry) bool { return yield(e, nil) }}
+		for piece, err := range pieces {
+			if err == nil && !j.add(piece) {
+				return
+			}
+			if err != nil && (!j.flush() || !yield(Entry{}, err)) {
+				return
+			}
+		}
+		j.flush()
+	}
+}
+
 // joiner holds partial entries until their line ends. Its methods return false once yield has.
 type joiner struct {
 	yield   func(Entry) bool
