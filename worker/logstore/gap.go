@@ -27,14 +27,13 @@ func markerOf(source tasklog.Source, loss *logfile.Loss) segment {
 }
 
 func (s *Store) markerMessage(g *segment) string {
-	const keepMore = "; the logging options max-size and max-file keep more"
 	switch {
 	case g.Lost == tasklog.Evicted:
 		return evictedMessage
 	case g.Lost == tasklog.Rotated && g.IsUncertain:
-		return "may have rotated away earlier lines of " + g.Source.Service + keepMore
+		return "may have rotated away earlier lines of " + g.Source.Service + "; the drivers json-file and local keep more with max-size and max-file"
 	case g.Lost == tasklog.Rotated:
-		return "has rotated a log of " + g.Source.Service + keepMore
+		return "has rotated a log of " + g.Source.Service + "; the logging options max-size and max-file keep more"
 	case g.Lost == tasklog.Damaged:
 		return "has skipped a damaged part of a log of " + g.Source.Service + ", such as a power cut leaves"
 	case s.retention == 0:

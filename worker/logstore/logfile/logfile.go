@@ -15,14 +15,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
-const (
-	// An engine that rotates a log renames each of its files, so they are listed again.
-	openAttempts = 20
-	openDelay    = 5 * time.Millisecond
-)
+// openAttempts outlast a rotation, in which the engine renames each file of a log.
+const openAttempts = 200
 
 // Config describes the log of a container.
 type Config struct {
@@ -77,7 +73,6 @@ func Open(cfg Config) (*Log, error) {
 	path, format := cfg.layout()
 	files, err := openFiles(path)
 	for attempt := 1; errors.Is(err, errRotating) && attempt < openAttempts; attempt++ {
-		time.Sleep(openDelay)
 		files, err = openFiles(path)
 	}
 	if err != nil {
@@ -133,7 +128,7 @@ func openFile(n name) (file, error) {
 	return file{name: n, handle: handle, info: info}, nil
 }
 
-// hasMoved also reports a file that has been rotated away since its size was taken, and may have grown before that.
+// hasMoved reports whether the path now names another file, or none.
 func (f file) hasMoved() bool {
 	now, err := os.Stat(f.path)
 	return err != nil || !os.SameFile(f.info, now)
