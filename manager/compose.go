@@ -74,7 +74,7 @@ func (m *Manager) composeLeader(store apiStore) (err error) {
 	m.leader, err = leader.New(leader.Config{
 		Store: m.store, Agent: m.nodes.volumeAgent, Usage: top.NewNodes(m.nodes.byID).Report, Tail: containers.TailWithHealth,
 		HostNetworks: m.nodes.hostNetworks, Suspended: m.dispatcher.Suspended,
-		StateDiffers: m.comparison.Differs, Log: m.log, Registerer: m.cfg.Registerer,
+		ResolveTag: m.cfg.ResolveTag, StateDiffers: m.comparison.Differs, Log: m.log, Registerer: m.cfg.Registerer,
 	}, api.Config{
 		Store: store, Linearizable: store.Linearizable, Record: store.record,
 		Peers: m.quorum.Peers, AwaitPeers: m.store.AwaitFirstContacts, RoleWaits: m.membership.WaitsFor, CheckLevel: m.levels.checkLevel,

@@ -21,6 +21,7 @@ import (
 	"shoal/internal/limit"
 	"shoal/internal/net/pki"
 	"shoal/manager/controller/ca"
+	"shoal/manager/controller/imageupdate"
 	"shoal/manager/controller/problem"
 	"shoal/manager/leader"
 	"shoal/manager/plan/query"
@@ -51,6 +52,8 @@ type Config struct {
 	// Distribution asks the registry of an image what it has, for clients that
 	// leave that to the managers; nil: none is asked.
 	Distribution func(ctx context.Context, image, auth string) (registry.DistributionInspect, error)
+	// ResolveTag looks up the tags that services follow; nil: none is followed.
+	ResolveTag imageupdate.ResolveFunc
 	// RegistryLogin returns errdefs.ErrUnauthenticated if a registry rejects credentials; nil: the cluster stores no logins.
 	RegistryLogin func(ctx context.Context, credentials registry.AuthConfig) error
 	// Dead reports whether gossip calls a node dead; nil: it never does.

@@ -17,6 +17,7 @@ import (
 	"shoal/internal/net/wire"
 	"shoal/manager"
 	"shoal/manager/authz"
+	"shoal/manager/remote/resolver"
 	"shoal/worker"
 )
 
@@ -47,6 +48,7 @@ func serveImages[T any](n *Node, handle imageHandler[T]) http.HandlerFunc {
 }
 
 // inspectDistribution resolves a tag with the login that covers the stack in the query, if the caller may deploy that.
+// With the parameter resolve, it responds with an imagespec.Resolution.
 func (n *Node) inspectDistribution(w http.ResponseWriter, r *http.Request) {
 	mgr := n.manager()
 	if mgr == nil {
@@ -60,6 +62,11 @@ func (n *Node) inspectDistribution(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, "/distribution/"), "/json")
 	auth := mgr.View().RegistryAuth(stack, name, r.Header.Get(registry.AuthHeader))
 	isValid := imagespec.RegistryOf(name) != ""
+	if isValid && r.URL.Query().Has("resolve") {
+		q := resolver.Query{Image: name, Auth: auth, Running: r.URL.Query()["running"]}
+		wire.WriteJSON(w, n.resolver.ResolveForStack(r.Context(), mgr.View(), stack, q))
+		return
+	}
 	deploysWithLogin := stack != "" && auth != "" // Docker's clients name no stack, and get the engine's own response
 	if !isValid || !deploysWithLogin {
 		r = r.Clone(r.Context())

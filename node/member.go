@@ -284,6 +284,7 @@ func (m *member) newManager(ctx context.Context, registry *prometheus.Registry) 
 		Raft: m.doors.Share(listener.ProtocolRaft), Dial: m.dial, DialNode: m.dialNode, DialPeer: m.dialNodeID,
 		Dead:          func(id string) bool { return m.gossip.Presence(id).Presence == gossip.Dead },
 		Distribution:  m.node.engine.ResolveImage,
+		ResolveTag:    m.node.resolver.Resolve,
 		RegistryLogin: m.node.engine.RegistryLogin,
 		Version:       m.cfg.Version, Level: m.cfg.Level, Tune: m.cfg.TuneStore,
 		Admission: func() (raftstore.Admission, error) {

@@ -24,6 +24,7 @@ import (
 	"shoal/internal/backoff"
 	"shoal/internal/limit"
 	"shoal/internal/net/pki"
+	"shoal/manager/remote/resolver"
 	"shoal/node/engineproxy"
 	"shoal/node/migrate"
 	"shoal/node/statedir"
@@ -36,6 +37,7 @@ type Node struct {
 	cfg      Config
 	log      *slog.Logger
 	engine   *engineproxy.Proxy
+	resolver *resolver.Resolver
 	registry *prometheus.Registry
 	refusals *limit.Refusals
 	callers  *limit.Callers
@@ -103,6 +105,7 @@ func newNode(cfg Config) (*Node, error) {
 		cfg: cfg, log: cfg.Log, engine: engineproxy.New(cfg.engineSocket(), cfg.Log), registry: registry,
 		refusals: refusals, callers: limit.NewCallers(refusals), joined: make(chan *member, 1),
 	}
+	n.resolver = resolver.New(resolver.Config{Engine: n.engine, CertsDir: resolver.CertsDir})
 	n.lowerOOMScore()
 	n.api = n.dockerAPI(n.endpoints())
 	n.sockets = n.newTaskSockets()

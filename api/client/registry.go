@@ -53,3 +53,11 @@ func (c Client) DistributionInspect(ctx context.Context, image, auth string) (fo
 	err := c.call(ctx, http.MethodGet, path, map[string]string{registry.AuthHeader: auth}, nil, &found)
 	return found, err
 }
+
+// ResolveImage asks what the tag of an image means for a stack, and compares it with the digests that run.
+// A login of the cluster takes precedence over auth.
+func (c *Client) ResolveImage(ctx context.Context, stack, image, auth string, running []string) (found imagespec.Resolution, _ error) {
+	query := url.Values{"resolve": {"true"}, "stack": {stack}, "running": running}
+	err := c.call(ctx, http.MethodGet, "/distribution/"+image+"/json?"+query.Encode(), map[string]string{registry.AuthHeader: auth}, nil, &found)
+	return found, err
+}

@@ -1,9 +1,14 @@
 package imagespec
 
 import (
+	"maps"
+	"strings"
 	"time"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api"
+	"shoal/api/stackspec"
 )
 
 // TagsPath lists the tags that services run, after asking their registries.
@@ -31,3 +36,19 @@ type Tag struct {
 
 // HasMoved reports whether the registry has another image under the tag than the service runs.
 func (t Tag) HasMoved() bool { return t.Newest != "" && t.Newest != t.Digest }
+
+// PinnedLabel is on a stack's service whose image was given with a digest outside a deploy. It has that digest.
+// Image updates leave the service alone until the next deploy removes the label.
+const PinnedLabel = "shoal.image.pinned"
+
+// NotePin sets or removes [PinnedLabel] for the image that a user has named. It does not change shared labels.
+func NotePin(spec *swarm.ServiceSpec, image string) {
+	if spec.Labels[stackspec.Label] == "" {
+		return
+	}
+	spec.Labels = maps.Clone(spec.Labels)
+	delete(spec.Labels, PinnedLabel)
+	if _, digest, hasDigest := strings.Cut(image, "@"); hasDigest {
+		spec.Labels[PinnedLabel] = digest
+	}
+}

@@ -15,6 +15,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/client"
+	"shoal/api/imagespec"
 	"shoal/api/overview"
 	"shoal/api/stackspec"
 	"shoal/core/specdiff"
@@ -144,6 +145,7 @@ func editedSpec(r request, spec swarm.ServiceSpec) (_ swarm.ServiceSpec, err err
 			return spec, apierr.Invalid("invalid image %.200q: use a name such as nginx:stable", image)
 		}
 		container.Image = image
+		imagespec.NotePin(&spec, image)
 	}
 	container.Env, err = editedVariables(container.Env, r.lines("set"), r.lines("unset"))
 	return spec, err

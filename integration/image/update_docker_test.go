@@ -64,6 +64,7 @@ func TestImageUpdates(t *testing.T) {
 	s.followWithoutLeader(t)
 	s.rejectBadImage(t)
 	s.keepManualRollback(t)
+	s.compareIndexes(t)
 }
 
 func (s *followSite) serves(t *testing.T, version string) {

@@ -18,6 +18,7 @@ import (
 	"shoal/manager/controller/certificate"
 	"shoal/manager/controller/encryption"
 	"shoal/manager/controller/gitsource"
+	"shoal/manager/controller/imageupdate"
 	"shoal/manager/controller/login"
 	"shoal/manager/controller/notifier"
 	"shoal/manager/controller/oneoff"
@@ -47,6 +48,8 @@ type Config struct {
 	Log          *slog.Logger
 
 	Suspended func() bool // reports whether rescheduling is suspended; optional
+	// ResolveTag looks up the tags that services follow. Optional.
+	ResolveTag imageupdate.ResolveFunc
 	// StateDiffers returns which managers have another state than the leader. Optional.
 	StateDiffers func() map[string]bool
 	Signals      http.RoundTripper     // reaches the autoscaler's signals and webhooks; optional
@@ -123,7 +126,7 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 	}}
 
 	handlers.VolumeUsage, handlers.RefreshVolumes, handlers.VolumeOperations = volumes.Used, volumes.Refresh, operations
-	l.addRegistries(store, &handlers)
+	l.addRegistries(store, c.ResolveTag, &handlers)
 	handlers.Disks = volumes
 	handlers.Autoscaling, handlers.FailureLogs, handlers.Failures = scaler.Observed, stacks.FailureLogs, l.failures
 	handlers.HostNetworks, handlers.Log, handlers.Registerer = c.HostNetworks, log, metrics

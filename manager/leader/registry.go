@@ -8,15 +8,14 @@ import (
 )
 
 // addRegistries adds the controllers that call registries, if the manager has an engine.
-func (l *Leader) addRegistries(store controller.Store, handlers *api.Config) {
-	if handlers.RegistryLogin == nil {
+func (l *Leader) addRegistries(store controller.Store, resolve imageupdate.ResolveFunc, handlers *api.Config) {
+	if handlers.RegistryLogin == nil || resolve == nil {
 		return
 	}
 	renewer := registrylogin.Renewer{Store: store, Login: handlers.RegistryLogin}
 	l.Controllers["registry-logins"] = renewer.Run
 	handlers.CheckLogins = renewer.RenewAll
-	resolver := &imageupdate.Resolver{CertsDir: imageupdate.CertsDir, Inspect: handlers.Distribution}
-	updater := imageupdate.New(imageupdate.Config{Store: store, Resolve: resolver.Resolve, Inspect: handlers.Distribution, Volumes: handlers.VolumeOperations.Planner})
+	updater := imageupdate.New(imageupdate.Config{Store: store, Resolve: resolve, Volumes: handlers.VolumeOperations.Planner})
 	l.Controllers["image-updates"] = updater.Run
 	handlers.ImageTags = updater.List
 }

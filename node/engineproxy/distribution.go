@@ -33,12 +33,19 @@ func (e *Proxy) ResolveImage(ctx context.Context, name, auth string) (registry.D
 	if err := e.checkPinnable(ctx, name, auth); err != nil {
 		return registry.DistributionInspect{}, err
 	}
-	return e.distribution(ctx, name, auth)
+	return e.InspectImage(ctx, name, auth)
 }
 
-// checkPinnable rejects the name of a locally built image: pinned to Docker Hub's
-// digest, the service would run an unrelated image on every node.
 func (e *Proxy) checkPinnable(ctx context.Context, name, auth string) error {
+	return e.CheckPinnable(ctx, name, func(ref string) error {
+		_, err := e.InspectImage(ctx, ref, auth)
+		return err
+	})
+}
+
+// CheckPinnable rejects the name of a locally built image: pinned to Docker Hub's
+// digest, the service would run an unrelated image on every node. lookUp fails unless a registry has a reference.
+func (e *Proxy) CheckPinnable(ctx context.Context, name string, lookUp func(ref string) error) error {
 	var found image.InspectResponse
 	named, err := reference.ParseNormalizedNamed(name)
 	if err != nil || e.Get(ctx, "/images/"+name+"/json", &found) != nil {
@@ -46,13 +53,24 @@ func (e *Proxy) checkPinnable(ctx context.Context, name, auth string) error {
 	}
 	local, verify := pin.Origin(named, found.ID, found.RepoDigests)
 	if verify != "" {
-		_, err := e.distribution(ctx, verify, auth)
-		local = err != nil
+		local = lookUp(verify) != nil
 	}
 	if local {
 		return errdefs.ErrNotFound.WithMessage(fmt.Sprintf("image %s on this node is not known to come from Docker Hub; push it, or run 'docker pull %[1]s' to replace it", name))
 	}
 	return nil
+}
+
+// RegistryConfig returns the mirrors and the insecure registries of the engine.
+func (e *Proxy) RegistryConfig(ctx context.Context) (registry.ServiceConfig, error) {
+	var info struct{ RegistryConfig *registry.ServiceConfig }
+	if err := e.Get(ctx, "/info", &info); err != nil {
+		return registry.ServiceConfig{}, err
+	}
+	if info.RegistryConfig == nil {
+		return registry.ServiceConfig{}, errdefs.ErrNotImplemented.WithMessage("the Docker Engine does not report its registry settings")
+	}
+	return *info.RegistryConfig, nil
 }
 
 // RegistryLogin has the engine check credentials. It returns errdefs.ErrUnauthenticated if the registry rejects them.

@@ -92,8 +92,8 @@ func (e *Proxy) Get(ctx context.Context, path string, into any) error {
 	return json.NewDecoder(response.Body).Decode(into)
 }
 
-// distribution has the engine ask the registry of an image what it has.
-func (e *Proxy) distribution(ctx context.Context, image, auth string) (found registry.DistributionInspect, err error) {
+// InspectImage has the engine ask the registry of an image what it has.
+func (e *Proxy) InspectImage(ctx context.Context, image, auth string) (found registry.DistributionInspect, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://docker/distribution/"+image+"/json", nil)
 	if err != nil {
 		return found, err

@@ -44,7 +44,7 @@ func sync(s *command.Shell) *command.Command {
 	f := &command.Flags{}
 	w.Add(f)
 	var pull bool
-	f.Toggle(&pull, "pull", "Build with the newest versions of the base images")
+	f.Toggle(&pull, "pull", "Also take the newest images for databases and for the bases of builds")
 	return &command.Command{
 		Name: "sync", Operands: "[OPTIONS] STACK", Short: "Deploy the newest commit now, and wait for it",
 		Long: "Also deploys a commit that has failed before, and undoes changes and rollbacks that were made by hand.", Flags: f, Min: 1, Max: 1, Completes: "stack",

@@ -12,7 +12,7 @@ import (
 )
 
 const listHelp = `Asks the registries whether the tags of the services, and of the base images of their builds, have moved.
-A deploy takes the new images, and with --pull also the new base images. x-image-update does that automatically.
+A deploy takes the new images; those of databases and base images need --pull. x-image-update does that automatically.
 --format also supports .Stack, .Digest and .Newest.`
 
 // Command returns `shoal image`.

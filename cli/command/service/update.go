@@ -11,6 +11,7 @@ import (
 	"shoal/api"
 	"shoal/api/autoscale"
 	"shoal/api/client"
+	"shoal/api/imagespec"
 	"shoal/api/jobspec"
 	"shoal/api/rollout"
 	"shoal/api/stackspec"
@@ -161,6 +162,9 @@ func change(ctx context.Context, s *command.Shell, apiClient *client.Client, u *
 	}
 	c := spec.TaskTemplate.ContainerSpec
 	set(u.serviceFlags, "image", &c.Image, u.image)
+	if u.Changed("image") {
+		imagespec.NotePin(&spec.ServiceSpec, u.image)
+	}
 	set(u.serviceFlags, "args", &c.Args, []string(u.args))
 	if u.force {
 		spec.TaskTemplate.ForceUpdate++

@@ -51,7 +51,7 @@ func provideImages(
 	if d.wait.Quiet {
 		b.Progress = io.Discard
 	}
-	if err := chooseBases(ctx, api, p, d.pull, s.PullOnly); err != nil {
+	if err := chooseBases(ctx, api, p, d.images.pull, s.PullOnly); err != nil {
 		return nil, err
 	}
 	isInCluster, err := buildsInCluster(ctx, api, b, p.Name, rights)

@@ -38,7 +38,6 @@ type deployFlags struct {
 
 	prune, plan, atomic   bool
 	resetReplicas, dryRun bool
-	pull                  bool
 	message               string
 	format                string   // of the plan
 	services              []string // the only ones to deploy
@@ -83,7 +82,7 @@ func deployCommand(s *command.Shell, d *deployFlags) *command.Command {
 	d.Toggle(&d.prune, "prune", "Remove all services that the files do not define; with --prune=false, none")
 	d.Find("prune").Def("those that have left the files")
 	d.Toggle(&d.resetReplicas, "reset-replicas", "Apply the replica counts of the compose files to autoscaled services too")
-	d.Toggle(&d.pull, "pull", "Build with the newest versions of the base images")
+	d.Toggle(&d.images.pull, "pull", "Also take the newest images for databases and for the bases of builds")
 	d.Toggle(&d.plan, "plan", "Preview the changes (same as 'shoal stack plan')")
 	d.Toggle(&d.dryRun, "dry-run", dryRunUsage)
 	d.Text(&d.message, "message,m", messageUsage)
@@ -113,6 +112,7 @@ func stackPlan(s *command.Shell) *command.Command {
 	d.addServiceFlag()
 	d.Toggle(&d.prune, "prune", "Include the removal of all services that the files do not define; with --prune=false, of none")
 	d.Toggle(&d.resetReplicas, "reset-replicas", "Include resetting the replica counts of autoscaled services")
+	d.Toggle(&d.images.pull, "pull", "Include the newest images for databases")
 	d.Add((*command.TemplateValue)(&d.format), "string", "format", "Print with TEMPLATE (Go template) or \"json\"")
 	return &command.Command{
 		Name: "plan", Operands: "[OPTIONS] [STACK]", Short: "Preview the changes that a deployment would make",

@@ -16,6 +16,7 @@ import (
 type imageFlags struct {
 	resolve      string
 	registryAuth bool
+	pull         bool
 }
 
 func (i *imageFlags) add(f *command.Flags) {
@@ -40,7 +41,7 @@ func resolveAgainst(
 	ctx context.Context, s *command.Shell, api *client.Client, i *imageFlags, name string, spec *stackspec.Spec, built map[string]bool,
 	listed []swarm.ServiceSpec, earlier []stackspec.Service,
 ) error {
-	images := prepare.Images{When: i.resolve, Built: built}
+	images := prepare.Images{When: i.resolve, Pull: i.pull, Built: built}
 	for _, service := range earlier {
 		images.Running = append(images.Running, service.ServiceSpec)
 	}

@@ -15,7 +15,10 @@ import (
 type ImageFlags struct{ flags imageFlags }
 
 // Add registers the flags in f.
-func (i *ImageFlags) Add(f *command.Flags) { i.flags.add(f) }
+func (i *ImageFlags) Add(f *command.Flags) {
+	i.flags.add(f)
+	f.Toggle(&i.flags.pull, "pull", "Also take the newest images for databases")
+}
 
 // Resolve pins the images of a release's services and hooks, except those in skip, and
 // adds credentials. Hooks have no running service, so the previous ones stand in for it.

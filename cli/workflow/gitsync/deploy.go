@@ -92,12 +92,9 @@ func (p *poll) arguments(commit gitspec.Commit) []string {
 	}
 	args = append(args, fmt.Sprint("--no-build=", !spec.Builds()))
 	message := commit.Short() + " " + commit.Subject
-	switch {
-	case p.updatesBase():
+	if p.updatesBase() {
 		args = append(args, "--resolve-image=changed")
 		message = commit.Short() + " with the new base image " + p.source.PullOnly
-	case p.pulls():
-		args = append(args, "--pull")
 	}
 	operands := []string{spec.Stack}
 	if spec.Chart != "" {
@@ -105,6 +102,9 @@ func (p *poll) arguments(commit gitspec.Commit) []string {
 		operands = append(operands, filepath.Join(p.checkoutDir(), spec.Chart))
 	}
 	args = append(args, fileArguments(spec)...)
+	if p.pulls() && !p.updatesBase() {
+		args = append(args, "--pull")
+	}
 	if p.source.DryRun {
 		args = append(args, "--dry-run")
 	}

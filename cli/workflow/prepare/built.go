@@ -14,6 +14,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/cli/load/build"
 	"shoal/cli/load/compose"
+	"shoal/internal/docker/pin"
 )
 
 // BuiltNames has an entry for each image with a build section. It is true for those that do not come from a registry,
@@ -55,7 +56,7 @@ func KeepBuilt(ctx context.Context, api *client.Client, built map[string]bool, s
 		service.Run = new(*cmp.Or(service.Run, &runspec.Spec{}))
 		service.Run.ImageID = running.Spec.Run.ImageID
 		if p := running.Spec.TaskTemplate.Placement; p != nil {
-			keepPlatforms(&service.TaskTemplate, p.Platforms)
+			pin.SetPlatforms(&service.TaskTemplate, p.Platforms)
 		}
 	}
 	return nil

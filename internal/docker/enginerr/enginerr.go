@@ -17,6 +17,7 @@ type Kind int
 const (
 	RegistryUnreachable Kind = iota
 	RegistryBusy             // it is overloaded, or limits the rate of requests
+	RateLimited
 	RegistryDenied
 	LoginRequired
 	NoImage
@@ -40,9 +41,11 @@ func (k Kind) Matches(text string) bool {
 		return has("dial tcp", "no such host", "i/o timeout", "connection refused", "TLS handshake timeout",
 			"Client.Timeout", "context deadline exceeded", "network is unreachable", "no route to host")
 	case RegistryBusy:
-		return strings.HasSuffix(text, ": EOF") || registryAsksToWait(text) || has("toomanyrequests", "Too Many Requests", "HTTP 429",
+		return strings.HasSuffix(text, ": EOF") || registryAsksToWait(text) || RateLimited.Matches(text) || has(
 			"500 Internal Server Error", "502 Bad Gateway", "503 Service Unavailable", "504 Gateway Timeout",
 			"unexpected HTTP status: 5", "connection reset by peer", "unexpected EOF")
+	case RateLimited:
+		return has("toomanyrequests", "Too Many Requests", "HTTP 429")
 	case RegistryDenied:
 		return LoginRequired.Matches(text) || has("denied: ", "access denied", "resource is denied", "incorrect username or password", "403 Forbidden")
 	case LoginRequired:

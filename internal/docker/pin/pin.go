@@ -40,9 +40,7 @@ func Image(t *swarm.TaskSpec, ask func(image string) (registry.DistributionInspe
 			c.Image = reference.FamiliarString(pinned)
 		}
 	}
-	if len(found.Platforms) > 0 {
-		t.Placement = forPlatforms(t.Placement, found)
-	}
+	SetPlatforms(t, Platforms(found))
 	return nil
 }
 
@@ -68,18 +66,27 @@ func Warning(image string) string {
 	return fmt.Sprintf("image %s could not be accessed on a registry to record\nits digest. Each node will access %s independently,\npossibly leading to different nodes running different\nversions of the image.\n", image, image)
 }
 
-func forPlatforms(given *swarm.Placement, found registry.DistributionInspect) *swarm.Placement {
-	placement := swarm.Placement{}
-	if given != nil {
-		placement = *given
-	}
-	placement.Platforms = nil
+// Platforms returns those of an image, as a placement names them.
+func Platforms(found registry.DistributionInspect) (platforms []swarm.Platform) {
 	for _, p := range found.Platforms {
 		arch := p.Architecture
 		if strings.EqualFold(arch, "arm") { // nodes say armv7l and the like
 			arch = ""
 		}
-		placement.Platforms = append(placement.Platforms, swarm.Platform{Architecture: arch, OS: p.OS})
+		platforms = append(platforms, swarm.Platform{Architecture: arch, OS: p.OS})
 	}
-	return &placement
+	return platforms
+}
+
+// SetPlatforms limits a task to the platforms of its image, if they are known. It does not change a shared placement.
+func SetPlatforms(t *swarm.TaskSpec, platforms []swarm.Platform) {
+	if len(platforms) == 0 {
+		return
+	}
+	placement := swarm.Placement{}
+	if t.Placement != nil {
+		placement = *t.Placement
+	}
+	placement.Platforms = platforms
+	t.Placement = &placement
 }

@@ -189,7 +189,7 @@ func homes() map[string][]string {
 		"github.com/moby/term":                {"cli"},
 		"github.com/moby/patternmatcher":      {"core/imagebuild"},
 		"github.com/ProtonMail/go-crypto":     {"cli/load/chart/source"},
-		"oras.land/oras-go":                   {"cli/load/chart/source", "manager/controller/imageupdate"},
+		"oras.land/oras-go":                   {"cli/load/chart/source", "manager/remote/resolver"},
 		"github.com/mholt/acmez":              {"manager/controller/certificate"},
 		"github.com/wneessen/go-mail":         {"manager/controller/notifier"},
 		"github.com/letsencrypt/pebble":       {"internal/test/acmetest"},

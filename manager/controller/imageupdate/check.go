@@ -14,6 +14,7 @@ import (
 	"shoal/core/noderpc"
 	"shoal/internal/text/plain"
 	"shoal/manager/plan/query"
+	"shoal/manager/remote/resolver"
 	"shoal/raftstore/state"
 )
 
@@ -31,52 +32,100 @@ const (
 // request is a question to a registry. What one account sees, another may not.
 type request struct{ image, auth string }
 
-// answer is a digest or an error.
+// answer is what a registry has said about a tag.
 type answer struct {
+	found imagespec.Resolution
+	// compared are the digests that were compared with the tag's.
+	compared  []string
+	at, dueAt time.Time
+
+	// digest is what one target should run, unless err says why that is not known.
 	digest, err string
-	at, dueAt   time.Time
 }
 
-// check returns the answers for some targets. It asks again for those that are stale.
+// forTarget prefers an equivalent digest that the target knows, so that a change for another platform restarts neither
+// a service nor min_age.
+func (a answer) forTarget(v *state.View, t *target) answer {
+	known := t.digests(v)
+	switch i := slices.IndexFunc(known, a.found.IsCurrent); {
+	case a.found.Failure != nil:
+		a.err = plain.Line(a.found.Failure.Message+remedyFor(a.found.Failure), maxErrorBytes)
+	case i >= 0:
+		a.digest = known[i]
+	default:
+		a.digest = a.found.Descriptor.Digest.String()
+	}
+	return a
+}
+
+func remedyFor(f *imagespec.Failure) string {
+	if f.Kind == "" {
+		return ""
+	}
+	return "; 'shoal registry ls' shows whether a working login covers this stack"
+}
+
+// covers reports whether an answer has compared all digests of a target, and is newer than any that differs.
+func (a answer) covers(v *state.View, t *target) bool {
+	isUncompared := func(digest string) bool { return !slices.Contains(a.compared, digest) && !a.found.IsCurrent(digest) }
+	return !slices.ContainsFunc(t.digests(v), isUncompared) && !t.predates(v, a.forTarget(v, t).digest, a.at)
+}
+
+// check returns the answers for some targets. It asks again for those that are stale, once for all stacks.
 func (u *Updater) check(ctx context.Context, v *state.View, targets []*target, isStale func(answer) bool) map[string]answer {
+	targets = slices.DeleteFunc(slices.Clone(targets), func(t *target) bool { return !t.isResolved() })
 	u.mu.Lock()
 	maps.DeleteFunc(u.answers, func(_ request, a answer) bool { return time.Since(a.dueAt) > checkEvery })
+	answers := maps.Clone(u.answers)
+	u.mu.Unlock()
+
+	digests := map[request][]string{}
 	stale := map[request]bool{}
 	for _, t := range targets {
 		r := t.request(v)
-		known := u.answers[r]
-		if t.isResolved() && (isStale(known) || t.predates(v, known.digest, known.at)) {
-			stale[r] = true
-		}
+		digests[r] = append(digests[r], t.digests(v)...)
+		stale[r] = stale[r] || isStale(answers[r]) || !answers[r].covers(v, t)
 	}
-	u.mu.Unlock()
+	maps.DeleteFunc(digests, func(r request, _ []string) bool { return !stale[r] })
+	maps.Copy(answers, u.ask(ctx, v, digests))
 
-	askedAt := time.Now()
-	asking, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	requests := slices.Collect(maps.Keys(stale)) // in random order, so that slow registries do not always keep the same ones waiting
-	replies := noderpc.Each(asking, noderpc.Fanout[request]{Nodes: requests, AtOnce: checksAtOnce}, func(ctx context.Context, r request) (string, error) {
-		return u.cfg.Resolve(ctx, r.image, r.auth)
-	})
-
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	for i, reply := range replies {
-		a := answer{digest: reply.Value, at: askedAt, dueAt: askedAt.Add(checkEvery - rand.N(checkEvery/10))} //nolint:gosec // jitter
-		if reply.Err != nil {
-			a.err = plain.Line(reply.Err.Error(), maxErrorBytes)
-		}
-		if ctx.Err() == nil {
-			u.answers[requests[i]] = a
-		}
-	}
 	byKey := map[string]answer{}
 	for _, t := range targets {
-		if t.isResolved() {
-			byKey[t.key()] = u.answers[t.request(v)]
-		}
+		byKey[t.key()] = answers[t.request(v)].forTarget(v, t)
 	}
 	return byKey
+}
+
+// ask compares each tag with its digests, and keeps the answers. It returns none if ctx has ended.
+func (u *Updater) ask(ctx context.Context, v *state.View, digests map[request][]string) map[request]answer {
+	if len(digests) == 0 {
+		return nil
+	}
+	askedAt := time.Now()
+	platforms := resolver.Platforms(v)
+	asking, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	requests := slices.Collect(maps.Keys(digests)) // in random order, so that slow registries do not always keep the same ones waiting
+	replies := noderpc.Each(asking, noderpc.Fanout[request]{Nodes: requests, AtOnce: checksAtOnce}, func(ctx context.Context, r request) (imagespec.Resolution, error) {
+		running := slices.Compact(slices.Sorted(slices.Values(digests[r])))
+		return u.cfg.Resolve(ctx, resolver.Query{Image: r.image, Auth: r.auth, Running: running, Platforms: platforms, IsPeriodic: true}), nil
+	})
+	if ctx.Err() != nil {
+		return nil
+	}
+	answers := map[request]answer{}
+	for i, reply := range replies {
+		dueAt := askedAt.Add(checkEvery - rand.N(checkEvery/10)) //nolint:gosec // jitter
+		a := answer{found: reply.Value, compared: digests[requests[i]], at: askedAt, dueAt: dueAt}
+		if reply.Err != nil {
+			a.found.Failure = &imagespec.Failure{Message: reply.Err.Error()}
+		}
+		answers[requests[i]] = a
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	maps.Copy(u.answers, answers)
+	return answers
 }
 
 // planRecords stores the answers for the followed tags, and deletes the records of other tags.
@@ -149,6 +198,13 @@ func (t *target) describe(v *state.View, u user, a answer, now time.Time) images
 	}
 	tag.Newest = a.digest
 	tag.Error = a.err
+	if a.err == "" && a.found.IsCurrent(u.digest) {
+		tag.Newest = u.digest
+	}
+	if t.holds(u) {
+		tag.Mode = ""
+		return tag
+	}
 	record := v.FollowedTag(t.key())
 	if record == nil || record.Newest != a.digest {
 		return tag

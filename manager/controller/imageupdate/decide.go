@@ -135,6 +135,8 @@ func isUpdating(v *state.View, record *state.FollowedTag, now time.Time) bool {
 // News is what users should be told about a followed tag.
 type News struct {
 	Services []string
+	// HasDatabase means that a deploy needs --pull for one of them.
+	HasDatabase bool
 	// AvailableAt is set if a newer image needs a user, and WaitsFor then says for what.
 	AvailableAt time.Time
 	WaitsFor    string
@@ -150,7 +152,10 @@ func NewsOf(v *state.View, record *state.FollowedTag, now time.Time) (news News)
 		return news
 	}
 	for _, u := range t.users {
-		news.Services = append(news.Services, u.service.Spec.Name)
+		if !t.holds(u) {
+			news.Services = append(news.Services, u.service.Spec.Name)
+			news.HasDatabase = news.HasDatabase || u.isDatabase
+		}
 	}
 	if len(t.outdated(record.Newest)) == 0 {
 		if record.Tried == record.Newest && query.Deref(v.Stack(t.stack)).Phase == stackspec.Deployed {

@@ -15,6 +15,7 @@ import (
 	"shoal/api/imagespec"
 	"shoal/api/stackspec"
 	"shoal/manager/plan/query"
+	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
 )
 
@@ -28,6 +29,8 @@ type target struct {
 type user struct {
 	service *state.Service
 	digest  string // empty if the tag was not resolved
+	// isDatabase is false for a base image.
+	isDatabase bool
 }
 
 // pinnedImages returns the images of a service that come from registries, as NAME:TAG@DIGEST or without the digest.
@@ -36,7 +39,8 @@ func pinnedImages(v *state.View, s *state.Service) (images []string, areBases bo
 		return bases, true
 	}
 	image := query.Deref(s.Spec.TaskTemplate.ContainerSpec).Image
-	isPinnedByUser := strings.Contains(s.Spec.Labels[stackspec.ImageLabel], "@")
+	isPinnedByHand := strings.HasSuffix(image, "@"+s.Spec.Labels[imagespec.PinnedLabel])
+	isPinnedByUser := isPinnedByHand || strings.Contains(s.Spec.Labels[stackspec.ImageLabel], "@")
 	isInternal := s.OneOff != nil || s.Spec.Labels[gitspec.Label] != ""
 	if isPinnedByUser || isInternal || !hasTag(image) {
 		return nil, false
@@ -60,7 +64,7 @@ func targetsOf(v *state.View, services iter.Seq[*state.Service]) []*target {
 			tagged, digest, _ := strings.Cut(image, "@")
 			t := &target{stack: s.Spec.Labels[stackspec.Label], image: tagged, isBase: areBases}
 			t = cmp.Or(byKey[t.key()], t)
-			t.users = append(t.users, user{s, digest})
+			t.users = append(t.users, user{service: s, digest: digest, isDatabase: !areBases && binding.IsDatabase(v, &s.Spec)})
 			byKey[t.key()] = t
 		}
 	}
@@ -98,10 +102,29 @@ func (t *target) isResolved() bool {
 	return slices.ContainsFunc(t.users, func(u user) bool { return u.digest != "" })
 }
 
-// outdated returns the services that run another digest.
+// holds reports whether a service keeps its digest while the others are updated: a database needs a policy of its own.
+func (t *target) holds(u user) bool {
+	return u.isDatabase && u.service.ImageUpdate == nil && t.policy().Mode == api.ImageUpdateAuto
+}
+
+// digests returns what the services that are updated run, then the newest on record, and then what is held.
+func (t *target) digests(v *state.View) []string {
+	var updated, held []string
+	for _, u := range t.users {
+		if t.holds(u) {
+			held = append(held, u.digest)
+		} else {
+			updated = append(updated, u.digest)
+		}
+	}
+	recorded := query.Deref(v.FollowedTag(t.key())).Newest
+	return slices.DeleteFunc(slices.Concat(updated, []string{recorded}, held), func(digest string) bool { return digest == "" })
+}
+
+// outdated returns the services that run another digest, and are not held.
 func (t *target) outdated(digest string) (services []*state.Service) {
 	for _, u := range t.users {
-		if digest != "" && u.digest != "" && u.digest != digest {
+		if digest != "" && u.digest != "" && u.digest != digest && !t.holds(u) {
 			services = append(services, u.service)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/imagespec"
 	"shoal/api/stackspec"
 	"shoal/internal/docker/pin"
 	"shoal/internal/id"
@@ -19,23 +20,22 @@ import (
 	"shoal/manager/controller/gitsource"
 	"shoal/manager/controller/volume/operation"
 	"shoal/manager/plan/deploy"
-	"shoal/manager/plan/query"
+	"shoal/manager/remote/resolver"
 	"shoal/manager/task/binding"
 	"shoal/manager/task/safeguard"
-	"shoal/manager/task/scheduler"
 	"shoal/raftstore/state"
 )
 
 // retryEvery gives an update several attempts within its window, as when a node has no room for a snapshot.
 const retryEvery = window / 4
 
+// ResolveFunc asks a registry about an image.
+type ResolveFunc func(context.Context, resolver.Query) imagespec.Resolution
+
 // Config configures an Updater. All fields are required.
 type Config struct {
-	Store controller.Store
-	// Resolve returns the digest of a tag.
-	Resolve func(ctx context.Context, image, auth string) (string, error)
-	// Inspect returns the platforms of an image.
-	Inspect InspectFunc
+	Store   controller.Store
+	Resolve ResolveFunc
 	Volumes func(v *state.View, seed string, now time.Time) *operation.Planner
 }
 
@@ -122,7 +122,11 @@ func (u *Updater) inspect(ctx context.Context, r request, record *state.Followed
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	return u.cfg.Inspect(ctx, r.image+"@"+record.Newest, r.auth)
+	found := u.cfg.Resolve(ctx, resolver.Query{Image: r.image + "@" + record.Newest, Auth: r.auth, IsPeriodic: true})
+	if found.Failure != nil {
+		return registry.DistributionInspect{}, found.Failure
+	}
+	return found.DistributionInspect, nil
 }
 
 // step starts the deploy of an update.
@@ -197,11 +201,8 @@ func (s *step) setImage(service *state.Service, task *swarm.TaskSpec) error {
 	if err := pin.Image(task, func(string) (registry.DistributionInspect, error) { return s.found, nil }); err != nil {
 		return err
 	}
-	for running := range s.view.TasksOfService(service.ID) {
-		n := s.view.Node(running.NodeID)
-		if n != nil && !running.Status.State.Terminal() && !scheduler.HasPlatform(n, query.Deref(task.Placement).Platforms) {
-			return fmt.Errorf("the new image does not exist for the platform of node %s", n.Description.Hostname)
-		}
+	if n := resolver.UnsupportedNode(s.view, service, pin.Platforms(s.found)); n != nil {
+		return fmt.Errorf("the new image does not exist for the platform of node %s", n.Description.Hostname)
 	}
 	return nil
 }

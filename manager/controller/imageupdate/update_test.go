@@ -1,8 +1,9 @@
 package imageupdate
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -10,17 +11,18 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"shoal/api"
+	"shoal/api/imagespec"
 	"shoal/api/notify"
 	"shoal/api/stackspec"
 	"shoal/internal/id"
 	"shoal/manager/controller/volume/operation"
 	"shoal/manager/plan/deploy"
+	"shoal/manager/remote/resolver"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -35,6 +37,7 @@ type cluster struct {
 	mu            sync.Mutex
 	version       string            // under the tag web:1; empty: the registry is down
 	architectures map[string]string // by digest
+	lookups       int
 }
 
 func inCluster(t *testing.T, test func(*cluster)) {
@@ -52,7 +55,7 @@ func inCluster(t *testing.T, test func(*cluster)) {
 		defer running.Wait()
 		defer cancel()
 		running.Go(func() {
-			if err := New(Config{Store: c.Store, Resolve: c.resolve, Inspect: c.inspect, Volumes: operations.Planner}).Run(ctx); ctx.Err() == nil {
+			if err := New(Config{Store: c.Store, Resolve: c.resolve, Volumes: operations.Planner}).Run(ctx); ctx.Err() == nil {
 				t.Error(err)
 			}
 		})
@@ -60,19 +63,22 @@ func inCluster(t *testing.T, test func(*cluster)) {
 	})
 }
 
-func (c *cluster) resolve(context.Context, string, string) (string, error) {
+// resolve takes a version such as 1+s390x for the version 1 with a new image for another platform.
+func (c *cluster) resolve(_ context.Context, q resolver.Query) (found imagespec.Resolution) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.version == "" {
-		return "", errors.New("registry is down")
+		return imagespec.Resolution{Failure: &imagespec.Failure{Message: "registry is down"}}
 	}
-	return digest.FromString(c.version).String(), nil
-}
-
-func (c *cluster) inspect(_ context.Context, image, _ string) (registry.DistributionInspect, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return registry.DistributionInspect{Platforms: []ocispec.Platform{{OS: "linux", Architecture: c.architectures[strings.TrimPrefix(image, "web:1@")]}}}, nil
+	c.lookups++
+	_, asked, _ := strings.Cut(q.Image, "@")
+	found.Descriptor.Digest = cmp.Or(digest.Digest(asked), digest.FromString(c.version))
+	found.Platforms = []ocispec.Platform{{OS: "linux", Architecture: c.architectures[found.Descriptor.Digest.String()]}}
+	own, _, _ := strings.Cut(c.version, "+")
+	if same := digest.FromString(own).String(); slices.Contains(q.Running, same) {
+		found.Equivalent = []string{same}
+	}
+	return found
 }
 
 func (c *cluster) push(version, architecture string) {

@@ -39,7 +39,7 @@ func availableImages(f facts) (found []condition) {
 		c := ofStack(record.Stack, "tag-moved/"+record.Key())
 		c.summary = "a new image " + record.Image + " is available for " + strings.Join(query.Bounded(news.Services), ", ")
 		c.cause = "it waits for " + cmp.Or(news.WaitsFor, "its turn")
-		c.fix = updateCommand(f.view, record)
+		c.fix = updateCommand(f.view, record, news.HasDatabase)
 		c.at = news.AvailableAt
 		c.notice = true
 		found = append(found, c)
@@ -47,17 +47,21 @@ func availableImages(f facts) (found []condition) {
 	return found
 }
 
-func updateCommand(v *state.View, record *state.FollowedTag) string {
+func updateCommand(v *state.View, record *state.FollowedTag, hasDatabase bool) string {
 	source := v.GitSource(record.Stack)
 	pull := ""
-	if record.IsBase {
+	if record.IsBase || hasDatabase {
 		pull = "--pull "
 	}
 	switch {
 	case source != nil && (!record.IsBase || source.Spec.Builds()):
 		return "shoal git sync " + pull + record.Stack
 	case query.Deref(v.Release(record.Stack)).OwnsStack:
-		return "shoal app status " + record.Stack + " # then upgrade the release with its chart"
+		advice := " # then upgrade the release with its chart"
+		if hasDatabase {
+			advice += " and --pull"
+		}
+		return "shoal app status " + record.Stack + advice
 	}
 	return "shoal deploy " + pull + record.Stack + " # in the directory of its files"
 }

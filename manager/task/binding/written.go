@@ -53,6 +53,12 @@ func (m Mount) DatabaseOf(v *state.View, spec *swarm.ServiceSpec) string {
 	return ""
 }
 
+// IsDatabase reports whether a task of the service has found that it is a database with files of its own.
+func IsDatabase(v *state.View, spec *swarm.ServiceSpec) bool {
+	holdsDatabase := func(m Mount) bool { return m.DatabaseOf(v, spec) != "" }
+	return slices.ContainsFunc(DataMounts(v, spec), holdsDatabase) || UnwrittenVolume(v, spec) != ""
+}
+
 // IsForOneReplica reports whether a mount is private, and nothing says that several replicas may have it or have their own.
 func (m Mount) IsForOneReplica(v *state.View, s *state.Service) bool {
 	claim := v.VolumeClaim(m.Source)
