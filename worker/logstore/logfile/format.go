@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"shoal/internal/docker/dockerlog"
 )
 
@@ -82,20 +84,17 @@ func formatAttrs(attrs map[string]string) []byte {
 }
 
 // A record of the driver local is the protobuf message LogEntry of the engine's plugin API, with its length before
-// and after it. These are the tags of its fields, and of the field last in its partial_log_metadata.
+// and after it. These are the numbers of its fields.
 const (
 	lengthSize = 4
 
-	sourceTag   = 1<<3 | wireBytes
-	timeTag     = 2<<3 | wireVarint
-	lineTag     = 3<<3 | wireBytes
-	partialTag  = 4<<3 | wireVarint
-	metadataTag = 5<<3 | wireBytes
-	lastTag     = 1<<3 | wireVarint
-
-	wireVarint = 0
-	wireBytes  = 2
-	wireMask   = 7
+	sourceField   = 1
+	timeField     = 2
+	lineField     = 3
+	partialField  = 4
+	metadataField = 5
+	// isLastPiece begins a partial_log_metadata whose field last is true.
+	isLastPiece = "\x08\x01"
 )
 
 func decodeLocal(data []byte) (e dockerlog.Entry, size int, err error) {
@@ -118,57 +117,32 @@ func decodeLocal(data []byte) (e dockerlog.Entry, size int, err error) {
 }
 
 func decodeMessage(message []byte) (e dockerlog.Entry, _ error) {
-	isLastPiece := false
+	endsLine := false
 	for len(message) > 0 {
-		f, err := cutField(&message)
-		if err != nil {
-			return e, err
+		field, _, size := protowire.ConsumeField(message)
+		if size < 0 {
+			return e, errInvalid
 		}
-		switch f.tag {
-		case sourceTag:
-			e.Stderr = string(f.content) == "stderr"
-		case timeTag:
-			e.Time = time.Unix(0, int64(f.number)).UTC() //nolint:gosec // protobuf's encoding of an int64
-		case lineTag:
-			e.Text = f.content
-		case partialTag:
-			e.Partial = f.number != 0
-		case metadataTag:
-			isLastPiece = bytes.HasPrefix(f.content, []byte{lastTag, 1})
+		value := message[protowire.SizeTag(field):size]
+		message = message[size:]
+		number, _ := protowire.ConsumeVarint(value)
+		content, _ := protowire.ConsumeBytes(value)
+		switch field { //nolint:exhaustive // other fields are skipped
+		case sourceField:
+			e.Stderr = string(content) == "stderr"
+		case timeField:
+			e.Time = time.Unix(0, int64(number)).UTC() //nolint:gosec // protobuf's encoding of an int64
+		case lineField:
+			e.Text = content
+		case partialField:
+			e.Partial = number != 0
+		case metadataField:
+			endsLine = bytes.HasPrefix(content, []byte(isLastPiece))
 		}
 	}
 	if e.Time.IsZero() {
 		return e, errInvalid
 	}
-	e.Partial = e.Partial && !isLastPiece
+	e.Partial = e.Partial && !endsLine
 	return e, nil
-}
-
-// field is a protobuf field with a number or with content.
-type field struct {
-	tag, number uint64
-	content     []byte
-}
-
-// cutField removes the first field from a message.
-func cutField(message *[]byte) (field, error) {
-	tag, tagSize := binary.Uvarint(*message)
-	if tagSize <= 0 {
-		return field{}, errInvalid
-	}
-	number, numberSize := binary.Uvarint((*message)[tagSize:])
-	if numberSize <= 0 {
-		return field{}, errInvalid
-	}
-	rest := (*message)[tagSize+numberSize:]
-	hasContent := tag&wireMask == wireBytes && number <= uint64(len(rest))
-	switch {
-	case tag&wireMask == wireVarint:
-		*message = rest
-		return field{tag: tag, number: number}, nil
-	case hasContent:
-		*message = rest[number:]
-		return field{tag: tag, content: rest[:number]}, nil
-	}
-	return field{}, errInvalid
 }
