@@ -56,5 +56,8 @@ func from120() []note {
 		{fromThenOn, always, "A failed update is rolled back, and `docker service update` can then exit with 0. Set `failure_action: pause` to " +
 			"keep it in place. A service that was stored with any update setting keeps `stop-first`, and perhaps `pause`, until its " +
 			"file is deployed again. A release that turns a route's 2xx into 403 or 404 needs [`port_check: off`](verdicts.md#settings)."},
+		{fromThenOn, always, "A deploy no longer moves a database to a newer image of its tag. Pass [`--pull`](images.md), which now covers " +
+			"databases too, or give it its own `x-image-update: auto`. To deploy an image before a node of its platform has joined, pass " +
+			"`--resolve-image never`. If the engines reach registries through a proxy, set `HTTPS_PROXY` for the managers' daemons too."},
 	}
 }
