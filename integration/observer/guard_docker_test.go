@@ -31,15 +31,16 @@ services:
     x-route: %s.test:8000,tls=off%s
     volumes: ["./guarded.py:/guarded.py:ro"%s]
     deploy: {%s}
+    ports: [%s]
 volumes: {data: }
 `
 
 // guardCase releases testdata/guarded.py in one mode after another.
 type guardCase struct {
-	from, to                string
-	options, mounts, deploy string // parts of guardedFile
-	updatesService          bool
-	hasClients              bool
+	from, to                       string
+	options, mounts, deploy, ports string // parts of guardedFile
+	updatesService                 bool
+	hasClients                     bool
 	// failure is part of the error, or "" if the release is good.
 	failure string
 	problem notify.Kind
@@ -50,6 +51,7 @@ var guardCases = map[string]guardCase{
 	"errors":    {from: "good", to: "errors", deploy: "update_config: {delay: 1s}", updatesService: true, failure: "GET errors.test/ gets the status 500"},
 	"hang":      {from: "good", to: "hang", options: ",port_check=10s", failure: "GET hang.test/ gets no response"},
 	"bluegreen": {from: "good", to: "checkout", deploy: "update_config: {x-blue-green: {}}", hasClients: true, failure: "requests failed"},
+	"port":      {from: "good", to: "local-port", ports: `"19000:9000"`, failure: "stop publishing the port"},
 	"warmup":    {from: "initialize", to: "warm-up", mounts: `, "data:/data"`},
 	"coldstart": {from: "warm-up", to: "errors", failure: "gets the status 500"},
 	"repair":    {from: "errors", to: "lose-child", problem: notify.OutOfMemory},
@@ -77,7 +79,7 @@ func (c guardCase) release(t *testing.T, s *stack, mode string) (output string, 
 	program, err := os.ReadFile("testdata/guarded.py")
 	harness.Must(t, err)
 	harness.Must(t, os.WriteFile(filepath.Join(s.dir, "guarded.py"), program, 0o644))
-	harness.Must(t, os.WriteFile(filepath.Join(s.dir, "compose.yaml"), fmt.Appendf(nil, guardedFile, mode, s.name, c.options, c.mounts, c.deploy), 0o644))
+	harness.Must(t, os.WriteFile(filepath.Join(s.dir, "compose.yaml"), fmt.Appendf(nil, guardedFile, mode, s.name, c.options, c.mounts, c.deploy, c.ports), 0o644))
 	return s.run(t, step{host: 1, command: deployCommand()})
 }
 
@@ -95,7 +97,10 @@ func (c guardCase) check(t *testing.T, s *stack) {
 	want := c.to
 	if c.failure != "" {
 		want = c.from
-		harness.Contains(t, output, c.failure, "port_check")
+		harness.Contains(t, output, c.failure)
+	}
+	if c.failure != "" && c.ports == "" {
+		harness.Contains(t, output, "port_check")
 	}
 	got, err := s.client.fetch(t.Context(), to, "/checkout", nil)
 	if err != nil || got.status != http.StatusOK || got.version != want || (exitCode == 0) != (c.failure == "") {

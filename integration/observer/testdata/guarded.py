@@ -30,4 +30,5 @@ if MODE == "lose-child" and os.fork() == 0:
     leak = []
     while True:
         leak.append(os.urandom(1 << 20))
+published = socket.create_server(("127.0.0.1" if MODE == "local-port" else "", 9000))
 http.server.ThreadingHTTPServer(("", 8000), Handler).serve_forever()
