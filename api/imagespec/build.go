@@ -35,6 +35,9 @@ func Bases(labels map[string]string) []string {
 	return strings.FieldsFunc(labels[BasesLabel], func(r rune) bool { return r == ',' })
 }
 
+// BuildVersion rises when the same inputs give another image, so that an earlier one is not reused.
+const BuildVersion = 1
+
 // The limits of a build on a node.
 const (
 	// MaxContextBytes does not apply with the grant engine.
@@ -65,10 +68,10 @@ type BuildOptions struct {
 	Isolation  string              `json:",omitempty"`
 	Pull       bool                `json:",omitempty"` // ask registries for newer base images
 	NoCache    bool                `json:",omitempty"`
-	// BuildKit forces or rules out BuildKit, except for builds with secrets. nil: use it where a Dockerfile or a platform needs it.
+	// BuildKit forces or rules out BuildKit, except for builds with secrets. nil: use it unless the network or the engine prevents that.
 	BuildKit *bool `json:",omitempty"`
 
-	// CurrentBases are those of the image that is replaced. The engine pulls one of which it has another version, which may be older.
+	// CurrentBases are those of the image that is replaced. Without Pull, the build uses their digests.
 	CurrentBases []string `json:",omitempty"`
 	// Secrets are by the ID in RUN --mount=type=secret.
 	Secrets map[string][]byte `json:",omitempty"`
@@ -145,6 +148,8 @@ type BuildResult struct {
 	Images map[string]string
 	// Bases are the base images from registries, as NAME:TAG@DIGEST.
 	Bases []string `json:",omitempty"`
+	// Version is the BuildVersion of the node that has built the image.
+	Version int `json:",omitempty"`
 }
 
 // BuiltName returns the reference of a built image that is not pushed. Like that of an upload, it cannot replace another image.

@@ -29,7 +29,7 @@ func WriteFiles(w io.Writer, files Dir) error {
 
 func addFiles(out *tar.Writer, files Dir) error {
 	for _, f := range files {
-		// BuildKit skips a file whose size and time it has seen, and only PAX keeps the fraction of a second.
+		// Only PAX keeps the fraction of a second, which a step such as make may compare.
 		header := &tar.Header{Name: f.Name, Mode: int64(f.Mode.Perm()), ModTime: time.Unix(0, f.ModTime), Format: tar.FormatPAX}
 		for mode, bit := range map[fs.FileMode]int64{fs.ModeSetuid: 0o4000, fs.ModeSetgid: 0o2000, fs.ModeSticky: 0o1000} {
 			if f.Mode&mode != 0 {
@@ -155,6 +155,12 @@ func (a *Archive) Dockerfile() (text []byte, name string, _ error) {
 
 // Files implements Context.
 func (a *Archive) Files() (Dir, error) { return a.files, nil }
+
+func (a *Archive) withDockerfile(text []byte) Context {
+	changed := *a
+	changed.dockerfile = text
+	return &changed
+}
 
 func (a *Archive) key() string { return a.name }
 

@@ -8,12 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/docker/docker/api/types/image"
-	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/pkg/jsonmessage"
 	"github.com/opencontainers/go-digest"
 
-	"shoal/api/imagespec"
 	"shoal/internal/docker/pin"
 )
 
@@ -65,44 +62,12 @@ func (r *baseReader) read(buildKitSteps, classicLines []string) {
 	}
 }
 
-// refreshBases keeps a build from undoing an update of a base image. The engine's own copy is older if that
-// update was built on another node, or by BuildKit, which does not store what it pulls under its tag.
-func (j *job) refreshBases(ctx context.Context) {
-	for _, current := range j.options.CurrentBases {
-		tagged, found, _ := strings.Cut(current, "@")
-		local, err := j.Client.ImageInspect(ctx, tagged)
-		isCurrent := func(ref string) bool { return strings.HasSuffix(ref, "@"+found) }
-		wasPulled := err == nil && len(local.RepoDigests) > 0
-		if !wasPulled || slices.ContainsFunc(local.RepoDigests, isCurrent) {
-			continue
-		}
-		j.Step("pulling " + tagged + ", because the running image has another version of it")
-		if err := j.pull(ctx, tagged); err != nil {
-			j.Step("using this engine's version: " + err.Error())
-		}
-	}
-}
-
-func (j *job) pull(ctx context.Context, name string) error {
-	options := image.PullOptions{Platform: j.options.Platform}
-	for host, credentials := range j.options.Credentials {
-		if imagespec.NormalizeRegistry(host) == imagespec.RegistryOf(name) {
-			options.RegistryAuth, _ = registry.EncodeAuthConfig(credentials) // it has only strings
-		}
-	}
-	body, err := j.Client.ImagePull(ctx, name, options)
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	return Read(body, j.bases.readStatus)
-}
-
 // pinnedBases returns the bases whose tags can move: those from a registry that the Dockerfile does not pin.
 func (j *job) pinnedBases(ctx context.Context) (pinned []string) {
 	for _, b := range j.bases.found {
 		tagged, found := j.resolve(ctx, b)
-		if found != "" && !bytes.Contains(j.dockerfile, []byte(found)) {
+		isPinnedByUser := bytes.Contains(j.dockerfile, []byte(found))
+		if found != "" && !isPinnedByUser && !j.choices[tagged].isLocal {
 			pinned = append(pinned, tagged+"@"+found.String())
 		}
 	}
@@ -124,16 +89,11 @@ func (j *job) resolve(ctx context.Context, b base) (tagged string, _ digest.Dige
 	if strings.Contains(name, "$") {
 		tagged = expand(name, local.RepoTags)
 	}
-	var digests []string
-	for _, ref := range local.RepoDigests {
-		if repository, found, _ := strings.Cut(ref, "@"); strings.HasPrefix(tagged, repository+":") {
-			digests = append(digests, found)
-		}
-	}
+	digests := repoDigests(local, tagged)
 	// An image has several digests if its tag has moved only for other platforms.
-	for _, ref := range slices.Concat(j.bases.pulled, j.options.CurrentBases, digests) {
-		if found := ref[strings.LastIndex(ref, "@")+1:]; slices.Contains(digests, found) {
-			return tagged, digest.Digest(found)
+	for _, ref := range slices.Concat(j.bases.pulled, j.options.CurrentBases, local.RepoDigests) {
+		if found := digest.Digest(ref[strings.LastIndex(ref, "@")+1:]); slices.Contains(digests, found) {
+			return tagged, found
 		}
 	}
 	return "", ""

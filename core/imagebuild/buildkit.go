@@ -3,9 +3,9 @@ package imagebuild
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"time"
 
@@ -15,47 +15,22 @@ import (
 	"shoal/api/imagespec"
 )
 
-var (
-	commentLine      = regexp.MustCompile(`(?m)^[ \t]*#.*\n?`)
-	lineContinuation = regexp.MustCompile(`\\[ \t]*\r?\n`)
-	buildKitSyntax   = regexp.MustCompile(`(?im)^\s*(ONBUILD\s+)?(` +
-		`RUN\s+--` +
-		`|(COPY|ADD)(\s+--\S+)*\s+--(chmod|link|parents|exclude|checksum|keep-git-dir|unpack)` +
-		`|(RUN|COPY|ADD)(\s.*)?\s\d*<<-?["']?[a-z_]` +
-		`|(ARG|FROM)\s.*\b(TARGET|BUILD)(PLATFORM|OS|ARCH|VARIANT)\b)`)
-)
-
-// needsBuildKit reports whether the classic builder would reject or misread a Dockerfile.
-// Others stay with it: it supports named networks, and needs no registry for a syntax directive.
-func needsBuildKit(dockerfile []byte) bool {
-	text := commentLine.ReplaceAll(dockerfile, nil)
-	text = lineContinuation.ReplaceAll(text, nil)
-	return buildKitSyntax.Match(text)
-}
-
-// prefersBuildKit reports whether a build sets a platform, with which the classic builder fails on the
-// containerd image store. Only the classic builder supports named networks.
-func prefersBuildKit(o imagespec.BuildOptions) bool {
-	return o.Platform != "" && slices.Contains([]string{"", "default", "host", "none"}, o.Network)
-}
-
-// sessionError means that the engine has accepted no BuildKit session, so the build has not begun.
-type sessionError struct{ error }
-
-func (e sessionError) Unwrap() error { return e.error }
-
-func (j *job) usesBuildKit() bool {
-	if len(j.options.Secrets) > 0 {
-		return true
-	}
-	if j.options.BuildKit != nil {
-		return *j.options.BuildKit
-	}
-	return needsBuildKit(j.dockerfile)
-}
-
-// runBuildKit starts a session, through which the engine fetches the files, the secrets and the credentials.
+// runBuildKit builds again if BuildKit could not find a base image, but the engine can.
 func (j *job) runBuildKit(ctx context.Context) error {
+	err := j.runSession(ctx)
+	failure, hasFailed := errors.AsType[*imagespec.BuildFailure](err)
+	if !hasFailed || !j.progress.hasFailedLookup {
+		return err
+	}
+	if err := j.pullBases(ctx, j.progress.lookups); err != nil {
+		return &imagespec.BuildFailure{Message: err.Error(), Output: []string{failure.Message}}
+	}
+	j.options.Pull = false
+	return j.runSession(ctx)
+}
+
+// runSession builds with a session, through which the engine fetches the files, the secrets and the credentials.
+func (j *job) runSession(ctx context.Context) error {
 	options := j.engineOptions()
 	session := &Session{SharedKey: digest.FromString(options.RemoteContext).Encoded(), Secrets: j.options.Secrets, Credentials: j.options.Credentials}
 	if j.files != nil {
@@ -63,17 +38,21 @@ func (j *job) runBuildKit(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		dockerfile, _, err := j.files.Dockerfile()
+		if err != nil {
+			return err
+		}
 		options.RemoteContext = "client-session"
 		options.Dockerfile = "Dockerfile"
 		session.SharedKey = digest.FromString(j.files.key()).Encoded()
 		session.Dirs = map[string]Dir{"context": files, "dockerfile": {{
-			Name: options.Dockerfile, Mode: 0o644, Size: int64(len(j.dockerfile)), ModTime: time.Now().UnixNano(),
-			Open: func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(j.dockerfile)), nil },
+			Name: options.Dockerfile, Mode: 0o644, Size: int64(len(dockerfile)), ModTime: time.Now().UnixNano(),
+			Open: func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(dockerfile)), nil },
 		}}}
 	}
 	id, stop, err := session.Start(ctx, j.Client)
 	if err != nil {
-		return sessionError{err}
+		return err
 	}
 	defer stop()
 	options.Version = build.BuilderBuildKit

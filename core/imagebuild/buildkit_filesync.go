@@ -18,6 +18,8 @@ type File struct {
 	ModTime int64 // Unix nanoseconds
 	Link    string
 	Open    func() (io.ReadCloser, error)
+	// hasWriteTime means that ModTime is that of the last write, so that no other content has had it.
+	hasWriteTime bool
 }
 
 // Dir lists a directory tree in the order of filepath.WalkDir, including the parents of each file.
@@ -78,8 +80,17 @@ func (d Dir) serveRequests(call stream) error {
 
 func (f File) stat() message {
 	const path, mode, size, modTime, linkname = 1, 2, 5, 6, 7
-	return message{}.withString(path, f.Name).withUint(mode, uint64(f.Mode)).withString(linkname, f.Link).
+	return message{}.withString(path, f.Name).withUint(mode, uint64(f.syncMode())).withString(linkname, f.Link).
 		withUint(size, uint64(f.Size)).withUint(modTime, uint64(f.ModTime)) //nolint:gosec // protobuf encodes int64 this way
+}
+
+// syncMode makes the engine request a file whose time does not identify its content. The engine keeps its earlier copy
+// if the size, the time and the mode are equal. No copy has ModeTemporary, and neither an image nor a cache key gets it.
+func (f File) syncMode() fs.FileMode {
+	if f.Mode.IsRegular() && !f.hasWriteTime {
+		return f.Mode | fs.ModeTemporary
+	}
+	return f.Mode
 }
 
 // send sends the content in chunks. An empty chunk ends it.

@@ -2,14 +2,21 @@ package imagebuild
 
 import (
 	"encoding/json"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/pkg/jsonmessage"
 )
 
+var buildKitLookup = regexp.MustCompile(`^\[[^\]]*internal\] load metadata for (\S+)$`)
+
 // Progress decodes the status messages of one build.
 type Progress struct {
 	started map[string]bool // by vertex digest
+	// lookups are the images whose metadata BuildKit has requested, which it does before the first step.
+	lookups         []string
+	hasFailedLookup bool
 }
 
 // Read returns the Dockerfile steps that start with m, and the output of commands in it.
@@ -27,6 +34,7 @@ func (p *Progress) Read(m jsonmessage.JSONMessage) (steps []string, output strin
 		p.started = map[string]bool{}
 	}
 	for _, v := range message(status).list(vertexes) {
+		p.readLookup(v)
 		if len(v.raw(started)) > 0 && !p.started[v.text(digest)] && !strings.HasPrefix(v.text(name), "[internal]") {
 			p.started[v.text(digest)] = true
 			steps = append(steps, v.text(name))
@@ -37,4 +45,16 @@ func (p *Progress) Read(m jsonmessage.JSONMessage) (steps []string, output strin
 		printed.WriteString(entry.text(text))
 	}
 	return steps, printed.String()
+}
+
+func (p *Progress) readLookup(vertex message) {
+	const name, failure = 3, 7
+	match := buildKitLookup.FindStringSubmatch(vertex.text(name))
+	if match == nil {
+		return
+	}
+	if !slices.Contains(p.lookups, match[1]) {
+		p.lookups = append(p.lookups, match[1])
+	}
+	p.hasFailedLookup = p.hasFailedLookup || vertex.text(failure) != ""
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -45,6 +46,9 @@ func (s *Session) Start(ctx context.Context, engine *client.Client) (id string, 
 		"X-Docker-Expose-Session-Sharedkey":   {s.SharedKey},
 		"X-Docker-Expose-Session-Grpc-Method": slices.Collect(maps.Keys(s.methods())),
 	})
+	if isRefusal(err) {
+		return "", nil, fmt.Errorf("%w: %w", errSessionRefused, err)
+	}
 	if err != nil {
 		return "", nil, fmt.Errorf("start a BuildKit session: %w", err)
 	}
@@ -63,6 +67,17 @@ func (s *Session) Start(ctx context.Context, engine *client.Client) (id string, 
 		serving.Wait()
 		_ = conn.Close() // the build is over
 	}, nil
+}
+
+var errSessionRefused = errdefs.ErrFailedPrecondition.WithMessage("the engine has refused a BuildKit session")
+
+// isRefusal tells the engine's response from a lost connection, which must not change the builder and with it the image.
+// DialHijack has no type for a response, but passes on or wraps the errors of the connection.
+func isRefusal(err error) bool {
+	_, isNetwork := errors.AsType[net.Error](err)
+	isClosed := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	hasCause := errors.Unwrap(err) != nil
+	return err != nil && !isNetwork && !isClosed && !hasCause
 }
 
 // connListener accepts the connections in a channel until that is closed.

@@ -25,7 +25,7 @@ func Digest(options imagespec.BuildOptions, dockerfile []byte, files Dir) (strin
 	if err := json.NewEncoder(sum.Hash()).Encode(options); err != nil {
 		return "", err
 	}
-	fmt.Fprintf(sum.Hash(), "%q %q\n", secrets, dockerfile)
+	fmt.Fprintf(sum.Hash(), "%d %q %q\n", imagespec.BuildVersion, secrets, dockerfile)
 	for _, f := range files {
 		fmt.Fprintf(sum.Hash(), "%q %o %q %d\n", f.Name, f.Mode, f.Link, f.Size)
 		if err := copyContent(sum.Hash(), f); err != nil {

@@ -1,4 +1,4 @@
-// Package imagebuild runs one build on a Docker Engine, with the classic builder or BuildKit.
+// Package imagebuild runs one build on a Docker Engine, with BuildKit or else the classic builder.
 // Clients use it with a directory, and nodes with the archive that a client has sent.
 package imagebuild
 
@@ -35,6 +35,8 @@ type Context interface {
 	Files() (Dir, error)
 	// pack writes the archive for the classic builder.
 	pack(io.Writer) error
+	// withDockerfile returns the same files with another Dockerfile.
+	withDockerfile(text []byte) Context
 	// key is the same for later versions of the context, of which BuildKit then requests only the changes.
 	key() string
 }
@@ -64,15 +66,9 @@ type Built struct {
 
 // Build builds an image. files is nil for a remote context. A build that has begun fails with *imagespec.BuildFailure.
 func (e Engine) Build(ctx context.Context, options imagespec.BuildOptions, files Context) (Built, error) {
-	j := &job{Engine: e, options: options, files: files, dockerfileName: options.RemoteDockerfile}
-	var err error
-	if files != nil {
-		if j.dockerfile, j.dockerfileName, err = files.Dockerfile(); err != nil {
-			return Built{}, err
-		}
-	}
-	if !options.Pull {
-		j.refreshBases(ctx)
+	j := &job{Engine: e, options: options, files: files, choices: map[string]choice{}}
+	if err := j.prepare(ctx); err != nil {
+		return Built{}, err
 	}
 	if err := j.run(ctx); err != nil {
 		return Built{}, err
@@ -81,32 +77,60 @@ func (e Engine) Build(ctx context.Context, options imagespec.BuildOptions, files
 	if err != nil {
 		return Built{}, err
 	}
+	bases := j.pinnedBases(ctx)
+	if err := j.checkBases(bases); err != nil {
+		return Built{}, err
+	}
 	platform := swarm.Platform{OS: found.Os, Architecture: found.Architecture}
-	return Built{ID: found.ID, Platform: platform, Layers: found.RootFS.Layers, Bases: j.pinnedBases(ctx)}, nil
+	return Built{ID: found.ID, Platform: platform, Layers: found.RootFS.Layers, Bases: bases}, nil
 }
 
 // job is one build.
 type job struct {
 	Engine
-	options        imagespec.BuildOptions
-	files          Context
-	dockerfile     []byte
-	dockerfileName string
+	options    imagespec.BuildOptions
+	files      Context
+	dockerfile []byte            // as the user has written it; that of files has the digests of choices
+	choices    map[string]choice // by NAME:TAG
 
-	id    string
-	bases baseReader
+	id       string
+	bases    baseReader
+	progress Progress
 }
 
-func (j *job) run(ctx context.Context) error {
-	switch {
-	case j.usesBuildKit():
-		return j.runBuildKit(ctx)
-	case j.options.BuildKit == nil && prefersBuildKit(j.options):
-		err := j.runBuildKit(ctx)
-		if _, lacksBuildKit := errors.AsType[sessionError](err); !lacksBuildKit {
+func (j *job) prepare(ctx context.Context) (err error) {
+	if j.files != nil {
+		if j.dockerfile, _, err = j.files.Dockerfile(); err != nil {
 			return err
 		}
 	}
+	if j.options.Pull {
+		j.options.CurrentBases = nil
+		return nil
+	}
+	return j.pinBases(ctx)
+}
+
+// run builds with BuildKit, as Docker does. The classic builder gives some Dockerfiles another meaning, so it
+// runs only if the user asks for it or BuildKit cannot.
+func (j *job) run(ctx context.Context) error {
+	choice := j.options.BuildKit
+	requiresBuildKit := len(j.options.Secrets) > 0 || choice != nil && *choice
+	hasNamedNetwork := !slices.Contains([]string{"", "default", "host", "none"}, j.options.Network)
+	switch {
+	case requiresBuildKit:
+		return j.runBuildKit(ctx)
+	case choice != nil:
+		return j.runClassic(ctx)
+	case hasNamedNetwork:
+		j.Step("using the classic builder, because BuildKit cannot join the network " + j.options.Network)
+		return j.runClassic(ctx)
+	}
+	err := j.runBuildKit(ctx)
+	if !errors.Is(err, errSessionRefused) {
+		return err
+	}
+	j.Step("using the classic builder, because " + err.Error())
 	return j.runClassic(ctx)
 }
 
@@ -116,7 +140,7 @@ func (j *job) engineOptions() build.ImageBuildOptions {
 		Tags: o.Tags, BuildArgs: o.Args, Target: o.Target, Labels: o.Labels, NetworkMode: o.Network,
 		ShmSize: o.ShmSize, ExtraHosts: o.ExtraHosts, Ulimits: o.Ulimits, CacheFrom: o.CacheFrom, Platform: o.Platform,
 		Isolation: container.Isolation(o.Isolation), PullParent: o.Pull, NoCache: o.NoCache, Remove: true, ForceRemove: true,
-		RemoteContext: o.RemoteContext, Dockerfile: j.dockerfileName,
+		RemoteContext: o.RemoteContext, Dockerfile: o.RemoteDockerfile,
 	}
 }
 
@@ -129,6 +153,10 @@ func (j *job) runClassic(ctx context.Context) error {
 	options.CPUShares = j.Limits.CPUShares
 	if j.files == nil {
 		return j.send(ctx, nil, options)
+	}
+	var err error
+	if _, options.Dockerfile, err = j.files.Dockerfile(); err != nil {
+		return err
 	}
 	return Stream(j.files.pack, func(archive io.Reader) error { return j.send(ctx, archive, options) })
 }
@@ -166,13 +194,13 @@ func (j *job) send(ctx context.Context, archive io.Reader, options build.ImageBu
 	}
 	defer response.Body.Close()
 	var said []string
-	var progress Progress
+	j.progress = Progress{}
 	err = Read(response.Body, func(m jsonmessage.JSONMessage) {
 		var result build.Result
 		if m.Aux != nil && json.Unmarshal(*m.Aux, &result) == nil && result.ID != "" {
 			j.id = result.ID
 		}
-		steps, output := progress.Read(m)
+		steps, output := j.progress.Read(m)
 		j.bases.readStatus(m)
 		j.bases.read(steps, lines(m.Stream))
 		said = slices.Concat(said, steps, lines(j.redact(output+m.Stream)))

@@ -21,6 +21,13 @@ func (s *Directory) Dockerfile() (text []byte, name string, err error) {
 	return text, s.dockerfile, nil
 }
 
+func (s *Directory) withDockerfile(text []byte) Context {
+	changed := *s
+	changed.text = text
+	changed.dockerfile = strangerName
+	return &changed
+}
+
 func (s *Directory) key() string { return s.dir }
 
 // Includes reports whether a path below the directory would be sent if it existed.
@@ -62,6 +69,7 @@ func describe(file, name string) (File, error) {
 		return File{}, err
 	}
 	f := File{Name: name, Mode: info.Mode(), ModTime: info.ModTime().UnixNano(), Open: func() (io.ReadCloser, error) { return os.Open(file) }}
+	f.hasWriteTime = hasWriteTime(info)
 	if runtime.GOOS == "windows" { // as in AddFile
 		f.Mode = f.Mode&^0o022 | 0o111
 	}
@@ -73,4 +81,11 @@ func describe(file, name string) (File, error) {
 	}
 	f.Link = filepath.ToSlash(f.Link)
 	return f, err
+}
+
+// hasWriteTime reports whether a file has the time of its last write, in fractions of a second. Programs can set that
+// time, as reproducible builds do, but doing so gives the inode a later one.
+func hasWriteTime(info fs.FileInfo) bool {
+	modified := info.ModTime()
+	return modified.Nanosecond() != 0 && modified.Equal(inodeTime(info))
 }

@@ -10,13 +10,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/docker/docker/api/types"
+
 	"shoal/api/notify"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
 )
 
-// builtProject has a service for each builder: web uses the classic one, and api BuildKit.
+// builtProject has a service with a variable in its base image, and one with a secret.
 const builtProject = `mkdir web api
 echo 1 >web/index.html; echo 1 >api/index.html; echo notes | tee web/.dockerignore >api/.dockerignore; echo token-of-shop >token
 printf 'ARG TAG=base\nFROM %[1]s:${TAG}\nCOPY index.html /www/\n' >web/Dockerfile
@@ -133,9 +135,11 @@ func (s *builderSite) addSource(t *testing.T) {
 	s.has(t, "shop_web", "/www/index.html", "1")
 	s.has(t, "shop_api", "/token", "token-of-shop")
 	for _, h := range s.Hosts() {
-		pulledBase := harness.EngineImages(t, h, "-q", s.Repo+":base") != ""
-		if pulledBase != (h == s.builder(t)) || pulledBase && h == s.Host(1) {
-			t.Errorf("%s has the base image: %t; the builder is %s", h.Name, pulledBase, s.builder(t).Name)
+		usage, err := s.Engines[h].DiskUsage(t.Context(), types.DiskUsageOptions{Types: []types.DiskUsageObject{types.BuildCacheObject}})
+		harness.Must(t, err)
+		hasBuilt := len(usage.BuildCache) > 0
+		if hasBuilt != (h == s.builder(t)) || hasBuilt && h == s.Host(1) {
+			t.Errorf("%s has a build cache: %t; the builder is %s", h.Name, hasBuilt, s.builder(t).Name)
 		}
 	}
 	for _, service := range []string{"shop_web", "shop_api"} {

@@ -54,6 +54,12 @@ func TestLayersOnTheContainerdStore(t *testing.T) {
 	s := harness.FormSite(t, 3, 1, lab.HostConfig{Engine: "newest", ContainerdStore: true})
 	s.Alone(t, "ChangedLayers", changedLayers)
 	s.Alone(t, "Uploads", uploads)
+	s.Alone(t, "Dockerfiles", dockerfiles)
+	s.Alone(t, "Bases", func(t *testing.T, s *harness.Site) {
+		registry := harness.NewRegistrySite(t, s)
+		registry.Login(t, harness.RegPassword)
+		keptBases(t, registry)
+	})
 	s.Alone(t, "Previews", previewsLeaveNothing)
 }
 

@@ -36,6 +36,7 @@ func privateRegistry(t *testing.T, cluster *harness.Site) {
 		{"all nodes pull one digest", oneDigest},
 		{"a tag that moves changes nothing", movedTag},
 		{"an update takes what the tag means now", updatedTag},
+		{"a build keeps its base images", keptBases},
 		{"new credentials restart nothing", rotatedPassword},
 		{"a wrong password is told", wrongPassword},
 		{"no credentials are told", noCredentials},

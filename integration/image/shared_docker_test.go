@@ -17,6 +17,7 @@ func TestImages(t *testing.T) {
 	s := harness.FormSite(t, 3, 1)
 	s.Alone(t, "Transfer", func(t *testing.T, s *harness.Site) { transferFrom(t, s, s.Host(1)) })
 	s.Alone(t, "ChangedLayers", changedLayers)
+	s.Alone(t, "Dockerfiles", dockerfiles)
 	s.Alone(t, "Uploads", uploads)
 	s.Alone(t, "LastCopy", lastCopy)
 	s.Alone(t, "PrivateRegistry", privateRegistry)

@@ -70,11 +70,9 @@ func buildWithBuildKit(t *testing.T, config lab.HostConfig) {
 			"bash", "-euc", "exec 2>&1; shoal() { "+binary+` "$@"; }`+"\n"+script)
 	}}
 	h.succeeds("docker login " + registryLogin + " " + registry.Addr + " && docker tag web:1 $BASE && docker push -q $BASE")
-	// BuildKit in Engine 20.10 has no heredocs, and does not trust the registry's private CA.
+	// BuildKit in Engine 20.10 has no heredocs, and does not trust the registry's private CA, so the engine must pull the base.
 	recent := !strings.HasPrefix(h.succeeds("docker version --format {{.Server.Version}}"), "20.")
-	if recent {
-		h.succeeds("docker rmi $BASE")
-	}
+	h.succeeds("docker rmi $BASE")
 	h.succeeds(project)
 	h.succeeds(deploy+" --quiet=false", "RUN --mount=type=cache")
 	h.succeeds(`task=$(docker ps --quiet --filter name=shop_web)

@@ -37,7 +37,7 @@ func pipeline(t *testing.T, s *harness.Site) {
 	for _, h := range others {
 		harness.EngineDocker(t, h, "tag", "web:1", "taken:1")
 	}
-	if out := run("IMAGE=taken:1 shoal stack deploy -q piped && "+cat+"/version", 0, "second"); strings.Contains(out, "Step ") {
+	if out := run("IMAGE=taken:1 shoal stack deploy -q piped && "+cat+"/version", 0, "second"); strings.Contains(out, "COPY version") {
 		t.Errorf("-q printed build steps:\n%s", out)
 	}
 	for _, h := range others {

@@ -14,9 +14,10 @@ import (
 const greedyCompose = `services:
   app:
     build:
+      network: %s
       dockerfile_inline: |
         FROM %s
-        RUN %s["/bin/eat", "2900"]
+        RUN ["/bin/eat", "2900"]
 `
 
 // greedyBuild runs a step that wants all memory of the machine, with each builder, beside a task that holds some of it.
@@ -28,8 +29,8 @@ func greedyBuild(t *testing.T, c *cluster) {
 	c.shoal(t, "node update --label-add shoal.builder=true %s", c.guest.Name)
 	defer c.shoal(t, "node update --label-rm shoal.builder %s", c.guest.Name)
 	file := filepath.Join(t.TempDir(), "compose.yaml")
-	for _, flagOfBuildKit := range []string{"", "--network=none "} {
-		harness.Must(t, os.WriteFile(file, fmt.Appendf(nil, greedyCompose, harness.Image, flagOfBuildKit), 0o600))
+	for _, network := range []string{"default", "bridge"} { // a named network selects the classic builder
+		harness.Must(t, os.WriteFile(file, fmt.Appendf(nil, greedyCompose, network, harness.Image), 0o600))
 		out, err := c.tryShoal("deploy", "-c", file, "greedy")
 		if err == nil {
 			t.Fatalf("the build has succeeded:\n%s", out)

@@ -152,7 +152,9 @@ func (b *Builder) run(ctx context.Context, request imagespec.BuildRequest, archi
 }
 
 func (b *Builder) publish(ctx context.Context, engine imagebuild.Engine, request imagespec.BuildRequest, built imagebuild.Built) (imagespec.BuildResult, error) {
-	result := imagespec.BuildResult{ID: built.ID, Platform: built.Platform, Bases: built.Bases, Images: map[string]string{}}
+	result := imagespec.BuildResult{
+		ID: built.ID, Platform: built.Platform, Bases: built.Bases, Images: map[string]string{}, Version: imagespec.BuildVersion,
+	}
 	for _, name := range request.Names {
 		result.Images[name] = imagespec.BuiltName(name, built.ID)
 		if err := b.cfg.Keep(ctx, built.ID, result.Images[name]); err != nil {

@@ -5,13 +5,10 @@
 package build
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"maps"
-	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -68,7 +65,7 @@ type Builder struct {
 	// PushAuth returns the X-Registry-Auth value for the registry of an image.
 	PushAuth func(image string) (string, error) // required
 	Progress io.Writer                          // required
-	// BuildKit forces or rules out BuildKit, except for builds with secrets. nil: use it where a Dockerfile or a platform needs it.
+	// BuildKit is the option of that name in imagespec.
 	BuildKit *bool
 	// Upload stores an image that names no registry in the cluster.
 	Upload func(ctx context.Context, name string, open func() (io.ReadCloser, error)) (stackspec.UploadedImage, error)
@@ -96,6 +93,7 @@ func (b Builder) Run(ctx context.Context, images []Image, spec *stackspec.Spec) 
 	if err != nil {
 		return err
 	}
+	releaseBuiltBases(images)
 	done := map[string]built{}
 	buildGroup := b.buildGroup
 	if b.Cluster != nil {
@@ -110,49 +108,6 @@ func (b Builder) Run(ctx context.Context, images []Image, spec *stackspec.Spec) 
 		use(&spec.Services[i], done)
 	}
 	return nil
-}
-
-// distinct leaves out what another service has built already, and refuses two
-// different images under one name.
-func distinct(images []Image) ([]Image, error) {
-	first := map[string]Image{}
-	var out []Image
-	for _, i := range images {
-		known, ok := first[i.Name]
-		if !ok {
-			first[i.Name] = i
-			out = append(out, i)
-			continue
-		}
-		same := i
-		same.Service = known.Service
-		if !reflect.DeepEqual(same, known) {
-			return nil, fmt.Errorf("services %s and %s build different images named %s: give each its own image, or the same build section", known.Service, i.Service, i.Name)
-		}
-	}
-	return out, nil
-}
-
-// groupByContent puts together the images that differ only in their names.
-func groupByContent(images []Image) (groups [][]Image) {
-	for _, i := range images {
-		n := slices.IndexFunc(groups, func(group []Image) bool { return reflect.DeepEqual(group[0].content(), i.content()) })
-		if n < 0 {
-			groups = append(groups, []Image{i})
-			continue
-		}
-		groups[n] = append(groups[n], i)
-	}
-	return groups
-}
-
-func (i Image) content() Image {
-	i.Service = ""
-	i.Name = ""
-	i.Tags = nil
-	i.CurrentBases = nil
-	i.Dockerfile = filepath.Clean(cmp.Or(i.Dockerfile, "Dockerfile"))
-	return i
 }
 
 // Options returns those of a build, without its files and credentials.

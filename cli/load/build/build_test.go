@@ -70,12 +70,17 @@ type fakeBuilder struct {
 	context  map[string]string
 	requests []string
 	tags     [][]string // of each build
+
+	buildKit     *bool
+	dropsSession bool
 }
 
 func (f *fakeBuilder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, path, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v"), "/")
 	f.requests = append(f.requests, path)
 	switch {
+	case path == "session" && f.dropsSession:
+		panic(http.ErrAbortHandler)
 	case path == "session":
 		http.NotFound(w, r)
 	case path == "build":
@@ -104,7 +109,7 @@ func (f *fakeBuilder) run(images []Image, spec *stackspec.Spec) (progress string
 	}
 	defer api.Close()
 	var said strings.Builder
-	b := Builder{Client: api, PushAuth: func(string) (string, error) { return "", nil }, Progress: &said}
+	b := Builder{Client: api, PushAuth: func(string) (string, error) { return "", nil }, Progress: &said, BuildKit: f.buildKit}
 	err = b.Run(f.t.Context(), images, spec)
 	return said.String(), err
 }
@@ -139,7 +144,7 @@ func TestServicesRunWhatWasBuilt(t *testing.T) {
 	if given.ImageID != "" {
 		t.Error("what the caller gave was changed in place")
 	}
-	if f.context["a"] != "1" || said != "web: building image shop-web\nweb: Step 1/1 : FROM scratch\n" {
+	if f.context["a"] != "1" || !strings.HasPrefix(said, "web: building image shop-web\n") || !strings.HasSuffix(said, "\nweb: Step 1/1 : FROM scratch\n") {
 		t.Errorf("context %v, progress %q", f.context, said)
 	}
 }
@@ -266,18 +271,50 @@ func TestOneDockerfileIsBuiltOnce(t *testing.T) {
 	}
 }
 
-// The fake engine has no BuildKit, so each build must end with the classic builder.
-func TestAPlatformTriesBuildKitFirst(t *testing.T) {
-	for _, c := range []struct{ platform, network, first string }{
-		{"linux/arm64", "", "session"},
-		{"linux/arm64", "host", "session"},
-		{"linux/arm64", "mirror", "build"},
-		{"", "", "build"},
+// The fake engine refuses each session.
+func TestWhenTheClassicBuilderRuns(t *testing.T) {
+	for name, c := range map[string]struct {
+		image    Image
+		buildKit *bool
+		isLost   bool
+		want     []string
+	}{
+		"by default":        {want: []string{"session", "build"}},
+		"the host network":  {image: Image{Network: "host"}, want: []string{"session", "build"}},
+		"a named network":   {image: Image{Network: "mirror"}, want: []string{"build"}},
+		"DOCKER_BUILDKIT=0": {buildKit: new(false), want: []string{"build"}},
+		"DOCKER_BUILDKIT=1": {buildKit: new(true), want: []string{"session"}},
+		"secrets":           {image: Image{Secrets: map[string][]byte{"a": nil}}, buildKit: new(false), want: []string{"session"}},
+		"a lost connection": {isLost: true, want: []string{"session"}},
 	} {
-		f := &fakeBuilder{t: t, answer: `{"aux":{"ID":"` + testID + `"}}`}
-		image := Image{Name: "web", Context: t.TempDir(), Inline: "FROM scratch", Platform: c.platform, Network: c.network}
-		if _, err := f.run([]Image{image}, &stackspec.Spec{}); err != nil || f.requests[0] != c.first {
-			t.Errorf("%+v: %v after %q", c, err, f.requests)
+		f := &fakeBuilder{t: t, answer: `{"aux":{"ID":"` + testID + `"}}`, buildKit: c.buildKit, dropsSession: c.isLost}
+		c.image.Name = "web"
+		c.image.Context = t.TempDir()
+		c.image.Inline = "FROM scratch"
+		_, err := f.run([]Image{c.image}, &stackspec.Spec{})
+		got := slices.DeleteFunc(f.requests, func(path string) bool { return strings.HasPrefix(path, "images/") })
+		if !slices.Equal(got, c.want) || (err == nil) != slices.Contains(c.want, "build") {
+			t.Errorf("%s: %v after %q, want %q", name, err, got, c.want)
 		}
+	}
+}
+
+func TestEachImageKeepsItsBase(t *testing.T) {
+	const one, two, own = "os:1@" + testID, "os:1@" + testDigest, "reg.example/own:latest@" + testID
+	images := []Image{
+		{Name: "web", CurrentBases: []string{one}},
+		{Name: "new"},
+		{Name: "rolled-back", CurrentBases: []string{two}},
+		{Name: "reg.example/own", Target: "base"},
+		{Name: "on-own", Target: "app", CurrentBases: []string{one, own}},
+	}
+	releaseBuiltBases(images)
+	got := map[string][]string{}
+	for _, group := range groupByContent(images) {
+		got[strings.Join(namesOf(group), " ")] = Builder{}.optionsOf(group).CurrentBases
+	}
+	want := map[string][]string{"web new": {one}, "rolled-back": {two}, "reg.example/own": nil, "on-own": {one}}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("bases of the builds (-want +got):\n%s", diff)
 	}
 }

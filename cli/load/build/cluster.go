@@ -57,6 +57,9 @@ func (b Builder) buildInCluster(ctx context.Context, group []Image, done map[str
 	if err != nil {
 		return err
 	}
+	if result.Version != imagespec.BuildVersion { // the node has another release, so its image must not be reused
+		build.inputs = ""
+	}
 	for name, ref := range result.Images {
 		image := built{ref: ref, id: result.ID, platform: result.Platform, inputs: build.inputs, bases: strings.Join(result.Bases, ",")}
 		if _, isPushed := build.request.Push[name]; isPushed {
