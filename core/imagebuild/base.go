@@ -67,12 +67,21 @@ func (j *job) pinnedBases(ctx context.Context) (pinned []string) {
 	for _, b := range j.bases.found {
 		tagged, found := j.resolve(ctx, b)
 		isPinnedByUser := bytes.Contains(j.dockerfile, []byte(found))
-		if found != "" && !isPinnedByUser && !j.choices[tagged].isLocal {
+		if found != "" && !isPinnedByUser && !j.isLocal(ctx, tagged) {
 			pinned = append(pinned, tagged+"@"+found.String())
 		}
 	}
 	slices.Sort(pinned)
 	return slices.Compact(pinned)
+}
+
+// isLocal reports whether the build has used an image that was built or loaded on the engine.
+func (j *job) isLocal(ctx context.Context, tagged string) bool {
+	if j.options.Pull {
+		return false
+	}
+	chosen, err := j.choose(ctx, tagged)
+	return err == nil && chosen.isLocal
 }
 
 // resolve returns no digest for an earlier stage, or for an image that was not pulled.

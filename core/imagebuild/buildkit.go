@@ -17,7 +17,8 @@ import (
 
 // runBuildKit builds again if BuildKit could not find a base image, but the engine can.
 func (j *job) runBuildKit(ctx context.Context) error {
-	err := j.runSession(ctx)
+	options := j.engineOptions()
+	err := j.runSession(ctx, options)
 	failure, hasFailed := errors.AsType[*imagespec.BuildFailure](err)
 	if !hasFailed || !j.progress.hasFailedLookup {
 		return err
@@ -25,13 +26,12 @@ func (j *job) runBuildKit(ctx context.Context) error {
 	if err := j.pullBases(ctx, j.progress.lookups); err != nil {
 		return &imagespec.BuildFailure{Message: err.Error(), Output: []string{failure.Message}}
 	}
-	j.options.Pull = false
-	return j.runSession(ctx)
+	options.PullParent = false
+	return j.runSession(ctx, options)
 }
 
 // runSession builds with a session, through which the engine fetches the files, the secrets and the credentials.
-func (j *job) runSession(ctx context.Context) error {
-	options := j.engineOptions()
+func (j *job) runSession(ctx context.Context, options build.ImageBuildOptions) error {
 	session := &Session{SharedKey: digest.FromString(options.RemoteContext).Encoded(), Secrets: j.options.Secrets, Credentials: j.options.Credentials}
 	if j.files != nil {
 		files, err := j.files.Files()

@@ -177,7 +177,7 @@ func (j *job) pullBases(ctx context.Context, names []string) error {
 		}
 		err = j.pull(ctx, name)
 		if errdefs.IsNotFound(err) && slices.Contains(j.options.CurrentBases, name) {
-			return fmt.Errorf("%w; it is the base of the running image, so deploy with --pull to use the newest one", err)
+			return fmt.Errorf("the registry no longer has %s, the base of the running image; deploy with --pull to use the newest one: %w", name, errdefs.ErrNotFound)
 		}
 		if err != nil {
 			return err

@@ -18,6 +18,9 @@ import (
 	"shoal/internal/test/tiertest"
 )
 
+// writeIdleCompose writes a service without tasks, because only its image matters.
+const writeIdleCompose = `echo 'services: {app: {build: ., deploy: {replicas: 0, update_config: {monitor: 1ms}, rollback_config: {monitor: 1ms}}}}' >compose.yaml`
+
 // dockerfileCase has instructions that the classic builder rejects or misreads.
 type dockerfileCase struct {
 	instructions string
@@ -48,8 +51,7 @@ func dockerfiles(t *testing.T, s *harness.Site) {
 		delete(cases, "heredoc") // its BuildKit has none
 	}
 	const setVersion = "echo %s >version; touch -d @315532800 version; "
-	user.Expect(t, fmt.Sprintf(setVersion, "1.4.1")+"echo a >package.json; echo b >package-lock.json; chmod 750 package.json; "+
-		"echo 'services: {app: {build: ., deploy: {replicas: 0}}}' >compose.yaml", 0)
+	user.Expect(t, fmt.Sprintf(setVersion, "1.4.1")+"echo a >package.json; echo b >package-lock.json; chmod 750 package.json; "+writeIdleCompose, 0)
 	deploy := func(instructions string) {
 		dockerfile := "FROM lab/busybox:debian AS base\n" + instructions + "\n"
 		harness.Must(t, os.WriteFile(filepath.Join(user.Dir, "Dockerfile"), []byte(dockerfile), 0o600))
@@ -89,8 +91,7 @@ func dockerfiles(t *testing.T, s *harness.Site) {
 
 // keptBases moves a base image and one of COPY --from, in the registry and on the engine.
 func keptBases(t *testing.T, s *harness.RegistrySite) {
-	const project = `printf 'ARG TAG=base\nFROM %[1]s:${TAG}\nCOPY --from=%[1]s:tool /bin/web /tool\nCOPY page /\n' >Dockerfile
-		echo 'services: {app: {build: ., deploy: {replicas: 0}}}' >compose.yaml`
+	const project = `printf 'ARG TAG=base\nFROM %[1]s:${TAG}\nCOPY --from=%[1]s:tool /bin/web /tool\nCOPY page /\n' >Dockerfile; ` + writeIdleCompose
 	user := harness.User{Host: s.Host(1), Dir: t.TempDir()}
 	user.Expect(t, fmt.Sprintf(project, s.Repo), 0)
 	pages := 0
