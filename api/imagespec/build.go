@@ -73,6 +73,8 @@ type BuildOptions struct {
 
 	// CurrentBases are those of the image that is replaced. Without Pull, the build uses their digests.
 	CurrentBases []string `json:",omitempty"`
+	// PullOnly limits Pull to one of the CurrentBases, as NAME:TAG. The others keep their digests.
+	PullOnly string `json:",omitempty"`
 	// Secrets are by the ID in RUN --mount=type=secret.
 	Secrets map[string][]byte `json:",omitempty"`
 	// Credentials are for base images, by registry as in Docker's configuration.

@@ -77,9 +77,6 @@ func (j *job) pinnedBases(ctx context.Context) (pinned []string) {
 
 // isLocal reports whether the build has used an image that was built or loaded on the engine.
 func (j *job) isLocal(ctx context.Context, tagged string) bool {
-	if j.options.Pull {
-		return false
-	}
 	chosen, err := j.choose(ctx, tagged)
 	return err == nil && chosen.isLocal
 }

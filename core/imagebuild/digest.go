@@ -21,6 +21,7 @@ func Digest(options imagespec.BuildOptions, dockerfile []byte, files Dir) (strin
 	options.Tags = nil
 	options.CurrentBases = nil
 	options.Pull = false
+	options.PullOnly = ""
 	sum := digest.SHA256.Digester()
 	if err := json.NewEncoder(sum.Hash()).Encode(options); err != nil {
 		return "", err

@@ -104,10 +104,12 @@ func (j *job) prepare(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if j.options.Pull {
+	if j.options.Pull && j.options.PullOnly == "" {
 		j.options.CurrentBases = nil
 		return nil
 	}
+	isPulled := func(base string) bool { return strings.HasPrefix(base, j.options.PullOnly+"@") }
+	j.options.CurrentBases = slices.DeleteFunc(slices.Clone(j.options.CurrentBases), isPulled)
 	return j.pinBases(ctx)
 }
 

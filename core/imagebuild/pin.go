@@ -78,6 +78,9 @@ func (j *job) choose(ctx context.Context, tagged string) (choice, error) {
 	if chosen, isKnown := j.choices[tagged]; isKnown {
 		return chosen, nil
 	}
+	if j.options.Pull {
+		return choice{digest: j.currentDigest(tagged)}, nil
+	}
 	local, err := j.Client.ImageInspect(ctx, tagged)
 	if err != nil && !errdefs.IsNotFound(err) {
 		return choice{}, err

@@ -11,6 +11,8 @@ import (
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/client"
 	"github.com/opencontainers/go-digest"
+
+	"shoal/api/imagespec"
 )
 
 // baseEngine has at most one image, and a registry with some digests.
@@ -78,6 +80,20 @@ func TestAMovedBaseIsRefused(t *testing.T) {
 	for base, isRefused := range map[string]bool{"os:1" + running: false, "os:2" + other: false, "os:1" + other: true} {
 		if err := j.checkBases([]string{base}); (err != nil) != isRefused {
 			t.Errorf("%s: %v", base, err)
+		}
+	}
+}
+
+func TestAnUpdateOfOneBaseKeepsTheOthers(t *testing.T) {
+	running := "@" + digest.FromString("running").String()
+	for only, want := range map[string]string{"os:1": "FROM tool:1" + running + "\nFROM os:1", "": "FROM tool:1\nFROM os:1"} {
+		j := &job{files: &Archive{dockerfile: []byte("FROM tool:1\nFROM os:1")}}
+		j.options = imagespec.BuildOptions{Pull: true, PullOnly: only, CurrentBases: []string{"os:1" + running, "tool:1" + running}}
+		if err := j.prepare(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if got, _, _ := j.files.Dockerfile(); string(got) != want {
+			t.Errorf("pulling only %q builds %q, want %q", only, got, want)
 		}
 	}
 }

@@ -2298,6 +2298,9 @@ components:
           type: object
         Platform:
           $ref: '#/components/schemas/swarm.Platform'
+        Version:
+          format: int64
+          type: integer
       type: object
     imagespec.Login:
       properties:

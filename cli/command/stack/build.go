@@ -97,7 +97,7 @@ func (a *adoptions) wait(s *command.Shell) {
 	s.Warn(a.warnings)
 }
 
-// chooseBases has each build use the newest base images, or at least those of the image that it replaces.
+// chooseBases has each build use the newest base images, or those of the image that it replaces.
 func chooseBases(ctx context.Context, api *client.Client, p *compose.Project, pullsAll bool, pulledTag string) error {
 	running, err := api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", inStack(p.Name)))})
 	if err != nil {
@@ -111,7 +111,11 @@ func chooseBases(ctx context.Context, api *client.Client, p *compose.Project, pu
 			}
 		}
 		isRequested := func(base string) bool { return strings.HasPrefix(base, pulledTag+"@") }
-		image.Pull = image.Pull || pullsAll || slices.ContainsFunc(image.CurrentBases, isRequested)
+		image.Pull = image.Pull || pullsAll
+		if !image.Pull && slices.ContainsFunc(image.CurrentBases, isRequested) {
+			image.Pull = true
+			image.PullOnly = pulledTag
+		}
 	}
 	return nil
 }

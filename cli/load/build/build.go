@@ -52,8 +52,9 @@ type Image struct {
 	NoCache    bool
 	Secrets    map[string][]byte // by the ID in RUN --mount=type=secret
 
-	// CurrentBases is the option of that name in imagespec.
+	// CurrentBases and PullOnly are the options of those names in imagespec.
 	CurrentBases []string
+	PullOnly     string
 }
 
 // Builder builds images on one engine. Without Upload or Send, it must be that of a node of
@@ -115,7 +116,7 @@ func (i Image) Options() imagespec.BuildOptions {
 	options := imagespec.BuildOptions{
 		Tags: append([]string{i.Name}, i.Tags...), Args: i.Args, Target: i.Target, Labels: i.Labels, Network: i.Network,
 		ShmSize: i.ShmSize, ExtraHosts: i.ExtraHosts, Ulimits: i.Ulimits, CacheFrom: i.CacheFrom, Platform: i.Platform,
-		Isolation: i.Isolation, Pull: i.Pull, NoCache: i.NoCache, Secrets: i.Secrets, CurrentBases: i.CurrentBases,
+		Isolation: i.Isolation, Pull: i.Pull, NoCache: i.NoCache, Secrets: i.Secrets, CurrentBases: i.CurrentBases, PullOnly: i.PullOnly,
 	}
 	if imagebuild.IsRemote(i.Context) {
 		options.RemoteContext = i.Context

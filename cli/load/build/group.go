@@ -49,7 +49,8 @@ func groupByContent(images []Image) (groups [][]Image) {
 
 // keepsOtherBase reports whether two images stay on different versions of a base image.
 func (i Image) keepsOtherBase(other Image) bool {
-	return !i.Pull && slices.ContainsFunc(i.CurrentBases, func(base string) bool {
+	pullsAll := i.Pull && i.PullOnly == ""
+	return !pullsAll && slices.ContainsFunc(i.CurrentBases, func(base string) bool {
 		tagged, _, _ := strings.Cut(base, "@")
 		return slices.ContainsFunc(other.CurrentBases, isVersionOf(tagged)) && !slices.Contains(other.CurrentBases, base)
 	})
