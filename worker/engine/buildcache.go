@@ -15,7 +15,8 @@ import (
 type CacheRecord struct {
 	ID                    string
 	CreatedAt, LastUsedAt time.Time
-	Size                  int64 // in bytes; 0 if it is an image's layer
+	Size                  int64    // in bytes; 0 if it is an image's layer
+	Parents               []string // the IDs of the records that it is built on
 }
 
 // BuildCache lists BuildKit's cache. Engine 20.10 measures all volumes and containers too, which can take long.
@@ -40,7 +41,10 @@ func (e *Engine) cacheRecords(ctx context.Context, usage types.DiskUsage) (recor
 		return nil, err
 	}
 	for _, r := range usage.BuildCache {
-		record := CacheRecord{ID: r.ID, CreatedAt: r.CreatedAt, LastUsedAt: r.CreatedAt, Size: r.Size}
+		record := CacheRecord{ID: r.ID, CreatedAt: r.CreatedAt, LastUsedAt: r.CreatedAt, Size: r.Size, Parents: r.Parents}
+		if parent := r.Parent; parent != "" { //nolint:staticcheck // Engine 20.10 reports no Parents
+			record.Parents = append(record.Parents, parent)
+		}
 		if r.LastUsedAt != nil {
 			record.LastUsedAt = *r.LastUsedAt
 		}

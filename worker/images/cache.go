@@ -37,8 +37,25 @@ func (s span) created(r engine.CacheRecord) bool {
 	return !r.CreatedAt.Before(s.Start) && !r.CreatedAt.After(s.End)
 }
 
-func isOwnRecord(spans []span, r engine.CacheRecord) bool {
-	return slices.ContainsFunc(spans, func(s span) bool { return s.created(r) })
+// foreignRecords returns the IDs of the records that shoal's builds have not created, and of those that they are built on.
+// The latter stay as long as the user's do, such as the layers of a base image that both use.
+func foreignRecords(spans []span, records []engine.CacheRecord) map[string]bool {
+	parents := map[string][]string{}
+	var pending []string
+	for _, r := range records {
+		parents[r.ID] = r.Parents
+		if !slices.ContainsFunc(spans, func(s span) bool { return s.created(r) }) {
+			pending = append(pending, r.ID)
+		}
+	}
+	foreign := map[string]bool{}
+	for n := 0; n < len(pending); n++ {
+		if id := pending[n]; !foreign[id] {
+			foreign[id] = true
+			pending = append(pending, parents[id]...)
+		}
+	}
+	return foreign
 }
 
 func (c *Collector) buildSpans() []span {
@@ -60,7 +77,6 @@ func (c *Collector) ownCache(ctx context.Context) []engine.CacheRecord {
 		c.cfg.Log.Warn("disk space is low, but the build cache cannot be listed", "error", err)
 		return nil
 	}
-	records = slices.DeleteFunc(records, func(r engine.CacheRecord) bool { return !isOwnRecord(spans, r) })
 	slices.SortFunc(records, func(a, b engine.CacheRecord) int { return a.LastUsedAt.Compare(b.LastUsedAt) })
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -71,7 +87,8 @@ func (c *Collector) ownCache(ctx context.Context) []engine.CacheRecord {
 	if len(c.builds.spans) < count {
 		c.saveBuildsLocked()
 	}
-	return records
+	isForeign := foreignRecords(spans, records)
+	return slices.DeleteFunc(records, func(r engine.CacheRecord) bool { return isForeign[r.ID] })
 }
 
 // leastUsed returns as many of the first records as have size bytes together.

@@ -37,12 +37,12 @@ func (c *Collector) Space(ctx context.Context, measured engine.DiskUsage, layers
 		ImagesInUse: sizes[inUse], ImagesKept: sizes[kept], ImagesReclaimable: sizes[reclaimable],
 		BuildCache: sizes[cached], ForeignImages: sizes[foreign],
 	}
-	spans := c.buildSpans()
+	isForeign := foreignRecords(c.buildSpans(), measured.BuildCache)
 	for _, r := range measured.BuildCache {
-		if isOwnRecord(spans, r) {
-			space.BuildCache += r.Size
-		} else {
+		if isForeign[r.ID] {
 			space.ForeignBuildCache += r.Size
+		} else {
+			space.BuildCache += r.Size
 		}
 	}
 	return space, nil
