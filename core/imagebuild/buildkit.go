@@ -23,7 +23,7 @@ func (j *job) runBuildKit(ctx context.Context) error {
 	if !hasFailed || !j.progress.hasFailedLookup {
 		return err
 	}
-	if err := j.pullBases(ctx, j.progress.lookups); err != nil {
+	if err := j.pullBases(ctx); err != nil {
 		return &imagespec.BuildFailure{Message: err.Error(), Output: []string{failure.Message}}
 	}
 	options.PullParent = false

@@ -9,12 +9,13 @@ import (
 	"github.com/docker/docker/pkg/jsonmessage"
 )
 
-var buildKitLookup = regexp.MustCompile(`^\[[^\]]*internal\] load metadata for (\S+)$`)
+// buildKitLookup matches the request for an image. On Engine 20.10, that of COPY --from is a FROM without a stage.
+var buildKitLookup = regexp.MustCompile(`^(?:\[[^\]]*internal\] load metadata for|FROM) (\S+)$`)
 
 // Progress decodes the status messages of one build.
 type Progress struct {
 	started map[string]bool // by vertex digest
-	// lookups are the images whose metadata BuildKit has requested, which it does before the first step.
+	// lookups are the images that BuildKit has requested.
 	lookups         []string
 	hasFailedLookup bool
 }

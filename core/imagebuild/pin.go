@@ -9,7 +9,6 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/image"
-	"github.com/docker/docker/api/types/registry"
 	"github.com/opencontainers/go-digest"
 
 	"shoal/api/imagespec"
@@ -168,45 +167,4 @@ func (j *job) checkBases(bases []string) error {
 		}
 	}
 	return nil
-}
-
-// pullBases has the engine pull the images that BuildKit has looked up. That of Engine 20.10 ignores /etc/docker/certs.d.
-func (j *job) pullBases(ctx context.Context, names []string) error {
-	for _, name := range names {
-		name = pin.WithTag(name)
-		_, err := j.Client.ImageInspect(ctx, name)
-		if err == nil && !j.options.Pull {
-			continue
-		}
-		err = j.pull(ctx, name)
-		if errdefs.IsNotFound(err) && slices.Contains(j.options.CurrentBases, name) {
-			return fmt.Errorf("the registry no longer has %s, the base of the running image; deploy with --pull to use the newest one: %w", name, errdefs.ErrNotFound)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (j *job) pull(ctx context.Context, name string) error {
-	j.Step("pulling " + name)
-	body, err := j.Client.ImagePull(ctx, name, image.PullOptions{Platform: j.options.Platform, RegistryAuth: j.registryAuth(name)})
-	if err == nil {
-		defer body.Close()
-		err = Read(body, j.bases.readStatus)
-	}
-	if err != nil {
-		return fmt.Errorf("pull the base image %s: %w", name, err)
-	}
-	return nil
-}
-
-func (j *job) registryAuth(name string) (auth string) {
-	for host, credentials := range j.options.Credentials {
-		if imagespec.NormalizeRegistry(host) == imagespec.RegistryOf(name) {
-			auth, _ = registry.EncodeAuthConfig(credentials) // it has only strings
-		}
-	}
-	return auth
 }

@@ -22,6 +22,8 @@ var (
 type imageReference struct {
 	word
 	tagged string // as NAME:TAG
+	// isSource is true in COPY --from and RUN --mount, and false in FROM.
+	isSource bool
 }
 
 // referenceReader finds the images in FROM, COPY --from and RUN --mount.
@@ -53,7 +55,7 @@ func referencesOf(dockerfile string, arguments map[string]*string, predefined ma
 	}
 	for _, source := range sources { // they can also name a later stage, or one by its index
 		if _, err := strconv.Atoi(source.text); err != nil {
-			r.add(source)
+			r.add(imageReference{word: source, isSource: true})
 		}
 	}
 	slices.SortFunc(r.found, func(a, b imageReference) int { return a.offset - b.offset })
@@ -87,7 +89,7 @@ func (r *referenceReader) beginStage(words []word) {
 	if len(words) == 0 {
 		return
 	}
-	r.add(words[0])
+	r.add(imageReference{word: words[0]})
 	name := ""
 	if len(words) == 3 { // IMAGE AS NAME
 		name = strings.ToLower(words[2].text)
@@ -95,8 +97,8 @@ func (r *referenceReader) beginStage(words []word) {
 	r.stages = append(r.stages, name)
 }
 
-func (r *referenceReader) add(w word) {
-	name := r.expand(w.text)
+func (r *referenceReader) add(ref imageReference) {
+	name := r.expand(ref.text)
 	if name == "scratch" || slices.Contains(r.stages, strings.ToLower(name)) {
 		return
 	}
@@ -106,7 +108,8 @@ func (r *referenceReader) add(w word) {
 		return
 	}
 	if _, isPinned := named.(reference.Digested); !isPinned {
-		r.found = append(r.found, imageReference{word: w, tagged: reference.FamiliarString(reference.TagNameOnly(named))})
+		ref.tagged = reference.FamiliarString(reference.TagNameOnly(named))
+		r.found = append(r.found, ref)
 	}
 }
 
