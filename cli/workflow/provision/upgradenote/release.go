@@ -59,5 +59,7 @@ func from120() []note {
 		{fromThenOn, always, "A deploy no longer moves a database to a newer image of its tag. Pass [`--pull`](images.md), which now covers " +
 			"databases too, or give it its own `x-image-update: auto`. To deploy an image before a node of its platform has joined, pass " +
 			"`--resolve-image never`. If the engines reach registries through a proxy, set `HTTPS_PROXY` for the managers' daemons too."},
+		{fromThenOn, always, "The next deploy of a stack with `build` [uses BuildKit](builds.md), and restarts those services. The node that " +
+			"builds must be able to pull the image of a `# syntax=` line. Pass `--pull` if a registry has deleted a running image's base."},
 	}
 }
