@@ -29,12 +29,12 @@ const (
 	ReasonProbeRefused   Reason = 15
 	ReasonProbeTimeout   Reason = 16
 	ReasonProbeCommand   Reason = 17 // its command cannot be run
-	ReasonPortClosed     Reason = 18 // the port of a route has not accepted a connection yet
+	ReasonPortClosed     Reason = 18 // a routed or published port has not accepted a connection yet
 	ReasonPortTimeout    Reason = 19 // and its time has run out
 	ReasonInterrupted    Reason = 20 // the container died with its host or engine
 )
 
-// The messages of ReasonPortClosed and ReasonPortTimeout start with these. Docker's API carries only the message.
+// The messages of ReasonPortClosed and ReasonPortTimeout for a route start with these. Docker's API carries only the message.
 const (
 	MessagePortClosed  = "waiting for route port "
 	MessagePortTimeout = "no connection to route port "

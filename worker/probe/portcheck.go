@@ -75,7 +75,14 @@ type PortCheck struct {
 
 // Waiting returns the status before the first result.
 func (c PortCheck) Waiting() PortStatus {
-	return PortStatus{Reason: taskstate.ReasonPortClosed, Message: fmt.Sprintf("%s%d", taskstate.MessagePortClosed, c.Ports[0].Port)}
+	return PortStatus{Reason: taskstate.ReasonPortClosed, Message: describeWait(c.Ports[0])}
+}
+
+func describeWait(p assignment.PortCheck) string {
+	if p.Published {
+		return fmt.Sprint("waiting for a listener on port ", p.Port)
+	}
+	return fmt.Sprint(taskstate.MessagePortClosed, p.Port)
 }
 
 // Run reports each new status until the check has passed or ctx ends.
@@ -188,19 +195,21 @@ func (w *wait) explain(p assignment.PortCheck, err error, now time.Time) {
 	} else {
 		w.elsewhereSince = time.Time{}
 	}
+	timedOut := taskstate.MessagePortTimeout
 	if p.Published {
+		timedOut = "no listener on port "
 		remedy = "the previous version listened there; if that is intended, stop publishing the port"
 	}
 	if since, limit := w.timeout(p); now.Sub(since) >= limit && w.partialSince.IsZero() {
 		w.timedOut = true
-		message := fmt.Sprintf("%s%d within %s: %s; %s", taskstate.MessagePortTimeout, p.Port, limit, cause, remedy)
+		message := fmt.Sprintf("%s%d within %s: %s; %s", timedOut, p.Port, limit, cause, remedy)
 		if len(w.NewVolumes) > 0 && !w.Started {
 			message += "; the new volume " + strings.Join(w.NewVolumes, ", ") + " may be only partly initialized"
 		}
 		w.report(PortStatus{Reason: taskstate.ReasonPortTimeout, Message: message})
 		return
 	}
-	message := fmt.Sprintf("%s%d: %s", taskstate.MessagePortClosed, p.Port, cause)
+	message := describeWait(p) + ": " + cause
 	if len(w.reported) < maxReports && !slices.Contains(w.reported, message) {
 		w.reported = append(w.reported, message)
 		w.report(PortStatus{Reason: taskstate.ReasonPortClosed, Message: message})
@@ -209,12 +218,13 @@ func (w *wait) explain(p assignment.PortCheck, err error, now time.Time) {
 
 // timeout returns how long a port may stay closed, and from when that counts.
 func (w *wait) timeout(p assignment.PortCheck) (since time.Time, limit time.Duration) {
+	mayInitialize := w.Stateful && (!p.Published || len(w.NewVolumes) > 0) // a published port is checked only if it has worked before
 	switch {
 	case p.Timeout != 0:
 		return w.began, p.Timeout
 	case w.Started:
 		return w.began, shortTimeout
-	case !w.elsewhereSince.IsZero() && !w.Stateful:
+	case !w.elsewhereSince.IsZero() && !mayInitialize:
 		return w.elsewhereSince, shortTimeout
 	}
 	return w.began, ingress.DefaultPortCheck

@@ -100,3 +100,21 @@ func TestRun(t *testing.T) {
 		})
 	}
 }
+
+func TestPublishedPortsAreReadFromTheSockets(t *testing.T) {
+	for sockets, want := range map[string]string{
+		"[::]:6379":      "0s: passed",
+		"10.0.1.5:6379":  "0s: passed",
+		"127.0.0.1:6379": "10s: ",
+		"0.0.0.0:6380":   "5m0s: ",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			check := PortCheck{Ports: []assignment.PortCheck{{Port: 6379, Published: true}}, Stateful: true}
+			got := program{sockets: sockets}.run(t.Context(), check)
+			hasRemedy := strings.HasSuffix(got, "stop publishing the port")
+			if !strings.HasPrefix(got, want) || got != want && !hasRemedy {
+				t.Errorf("%s: got %q, want %q", sockets, got, want)
+			}
+		})
+	}
+}

@@ -37,7 +37,7 @@ func probeRemedy(t *state.Task) string {
 		return "check the probe's port, and that the program listens on all addresses and not only on 127.0.0.1; " +
 			"if it needs longer to start, add a startup probe or raise its failure_threshold"
 	case taskstate.ReasonPortClosed, taskstate.ReasonPortTimeout:
-		return "check the route's port, that the program listens on 0.0.0.0, and that no network policy blocks the proxies; " + logs
+		return "check the port, that the program listens on 0.0.0.0, and that no network policy blocks the proxies; " + logs
 	case taskstate.ReasonProbeTimeout:
 		return "raise the probe's timeout, or " + logs
 	case taskstate.ReasonProbeCommand:
