@@ -59,7 +59,7 @@ func (s *Store) Put(taskID string, files []File) ([]string, error) {
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(files, func(f File) bool { return f.Archive }) {
+	if slices.ContainsFunc(files, func(f File) bool { return f.Archive || f.Mode&0o111 != 0 }) {
 		if err := s.allowExec(); err != nil {
 			return nil, err
 		}

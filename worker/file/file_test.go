@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/containerd/errdefs"
+	"golang.org/x/sys/unix"
 
 	"shoal/internal/test/tiertest"
 )
@@ -170,5 +171,25 @@ func TestNothingIsLeftOfWhatCouldNotBeMade(t *testing.T) {
 	_, err := s.Put("t1", []File{{Data: []byte("a")}, {Data: make([]byte, 1<<20)}})
 	if !errors.Is(err, syscall.ENOSPC) || len(tasksOf(t, s)) != 0 {
 		t.Errorf("%v, left: %v", err, tasksOf(t, s))
+	}
+}
+
+func TestOnlyAnExecutableModeAllowsExecution(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root mounts a tmpfs of its own")
+	}
+	s := newStore(t)
+	for _, mode := range []os.FileMode{0o444, 0o555} {
+		paths, err := s.Put("t1", []File{{Data: []byte("#!/bin/sh\n"), Mode: mode}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var mounted unix.Statfs_t
+		if err := unix.Statfs(paths[0], &mounted); err != nil {
+			t.Fatal(err)
+		}
+		if allows := mounted.Flags&unix.ST_NOEXEC == 0; allows != (mode == 0o555) {
+			t.Errorf("mode %o: execution is allowed: %t", mode, allows)
+		}
 	}
 }

@@ -57,8 +57,8 @@ func (s *Store) mount() error {
 	return fmt.Errorf("mount a tmpfs for secrets and configs on %s (the daemon must be root): %w", s.dir, err)
 }
 
-// allowExec clears noexec, which containers inherit: the copy of a bind mount can hold
-// an entrypoint script. Only root can enter the directory on the host.
+// allowExec clears noexec, which containers inherit: a config or the copy of a bind mount
+// can be an entrypoint script. Only root can enter the directory on the host.
 func (s *Store) allowExec() error {
 	mounted, err := isMount(s.dir)
 	if err != nil || !mounted {
