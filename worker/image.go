@@ -142,7 +142,9 @@ func (w *Worker) vacateImage(ctx context.Context, imageID string) error {
 	}
 	trashing := trashingEngine{Engine: docker, volumes: w.volumes}
 	for _, c := range containers {
-		w.saveLog(ctx, c.ID)
+		if err := w.saveLog(ctx, c.ID); err != nil {
+			return err
+		}
 		if err := trashing.Remove(ctx, c.ID); err != nil && !errdefs.IsNotFound(err) {
 			return err
 		}

@@ -63,7 +63,7 @@ func TestWhichBaseABuildUses(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer api.Close()
-		j := &job{Engine: Engine{Client: api}, choices: map[string]choice{}}
+		j := &job{Client: api, choices: map[string]choice{}}
 		if c.current != "" {
 			j.options.CurrentBases = []string{"os:1@" + c.current.String()}
 		}

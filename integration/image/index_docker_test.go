@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"shoal/integration/harness"
@@ -109,7 +108,7 @@ func (s *followSite) manifestOf(t *testing.T, tag string) (d ocispec.Descriptor)
 // pushIndex puts manifests, by architecture, under the tag multi. It returns the pinned name.
 func (s *followSite) pushIndex(t *testing.T, manifests map[string]ocispec.Descriptor) string {
 	t.Helper()
-	index := ocispec.Index{Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageIndex}
+	index := ocispec.Index{SchemaVersion: 2, MediaType: ocispec.MediaTypeImageIndex}
 	for architecture, d := range manifests {
 		d.Platform = &ocispec.Platform{OS: "linux", Architecture: architecture}
 		index.Manifests = append(index.Manifests, d)

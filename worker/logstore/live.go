@@ -10,6 +10,7 @@ import (
 
 	"shoal/api/tasklog"
 	"shoal/core/logsearch"
+	"shoal/internal/docker/dockerlog"
 	"shoal/worker/logstore/logfile"
 )
 
@@ -125,24 +126,32 @@ func skipLines(lines logsearch.Lines, count int) logsearch.Lines {
 // read yields the lines that pass a filter, apart from its tail, and the losses in its range.
 func (l fileLog) read(ctx context.Context, parts []logfile.Entries, f logsearch.Filter) logsearch.Lines {
 	return func(yield func(tasklog.Line, error) bool) {
+		for e, err := range concat(parts) {
+			loss, isLoss := errors.AsType[*logfile.Loss](err)
+			continues := true
+			switch {
+			case isLoss:
+				continues = loss.Until.Before(f.Since) || yield(tasklog.Line{}, loss)
+			case err != nil || ctx.Err() != nil:
+				yield(tasklog.Line{}, errors.Join(err, ctx.Err()))
+				return
+			case f.IsPast(e.Time):
+				return
+			case !e.Time.Before(f.Since) && f.Matches(e.Text):
+				continues = yield(logsearch.LineOf(l.source, e), nil)
+			}
+			if !continues {
+				return
+			}
+		}
+	}
+}
+
+func concat(parts []logfile.Entries) logfile.Entries {
+	return func(yield func(dockerlog.Entry, error) bool) {
 		for _, part := range parts {
 			for e, err := range part {
-				loss, isLoss := errors.AsType[*logfile.Loss](err)
-				if isLoss {
-					if !loss.Until.Before(f.Since) && !yield(tasklog.Line{}, loss) {
-						return
-					}
-					continue
-				}
-				if err := errors.Join(err, ctx.Err()); err != nil {
-					yield(tasklog.Line{}, err)
-					return
-				}
-				if f.IsPast(e.Time) {
-					return
-				}
-				isWanted := !e.Time.Before(f.Since) && f.Matches(e.Text)
-				if isWanted && !yield(logsearch.LineOf(l.source, e), nil) {
+				if !yield(e, err) {
 					return
 				}
 			}

@@ -154,7 +154,14 @@ func (s *search) liveLines(ctx context.Context, c *Container) logsearch.Lines {
 		if _, needsEngine := log.(engineLog); needsEngine && s.engineErr != nil {
 			return
 		}
-		for line, err := range log.Lines(ctx, s.filter) {
+		s.reportingGaps(ctx, c, log.Lines(ctx, s.filter))(yield)
+	}
+}
+
+// reportingGaps yields the lines of a container, and reports the errors that mean that some are missing.
+func (s *search) reportingGaps(ctx context.Context, c *Container, lines logsearch.Lines) logsearch.Lines {
+	return func(yield func(tasklog.Line, error) bool) {
+		for line, err := range lines {
 			if loss, isLoss := errors.AsType[*logfile.Loss](err); isLoss {
 				marker := markerOf(c.Source, loss)
 				s.report(marker.Lost, marker.End, s.markerMessage(&marker))

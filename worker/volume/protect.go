@@ -160,7 +160,9 @@ func (a *Agent) vacate(ctx context.Context, name string, isForTask bool) bool {
 	if err != nil || slices.ContainsFunc(users, isNeeded) {
 		return false
 	}
-	a.saveLogs(ctx, users)
+	if a.saveLogs(ctx, users) != nil {
+		return false
+	}
 	for _, u := range users {
 		if ignoreNotFound(a.removeContainer(ctx, u.ID, name, a.engine.RemoveStopped)) != nil {
 			return false // usually the executor is removing it

@@ -79,16 +79,16 @@ func (t *tag) withoutDigest(s *stackspec.Service, own *swarm.ServiceSpec) (warni
 	isInRegistry := t.found.Descriptor.Digest != "" && !t.hasDigest()
 	switch {
 	case failure.Kind == imagespec.NoPlatform:
-		return "", fmt.Errorf("image %s cannot run here, because %v: %s", t.image, failure, platformRemedy(own))
+		return "", fmt.Errorf("image %s cannot run here, because %w: %s", t.image, failure, platformRemedy(own))
 	case runsDigest && t.hasDigest():
 	case runsDigest && isInRegistry:
-		return "", fmt.Errorf("the tag of image %s has moved, but its new image cannot be read: %v; %s, %s", t.image, failure, t.remedy(), keepAdvice)
+		return "", fmt.Errorf("the tag of image %s has moved, but its new image cannot be read: %w; %s, %s", t.image, failure, t.remedy(), keepAdvice)
 	case runsDigest && failure.Kind == imagespec.RefusedLogin:
 		return "", fmt.Errorf("the registry refuses the login for image %s; %s, %s", t.image, t.remedy(), keepAdvice)
 	case runsDigest:
-		return "", fmt.Errorf("cannot check whether the tag of image %s has moved: %v; %s, %s", t.image, failure, t.remedy(), keepAdvice)
+		return "", fmt.Errorf("cannot check whether the tag of image %s has moved: %w; %s, %s", t.image, failure, t.remedy(), keepAdvice)
 	case isInRegistry:
-		return "", fmt.Errorf("image %s cannot be read: %v; %s, or pass --resolve-image never to let each node resolve the tag", t.image, failure, t.remedy())
+		return "", fmt.Errorf("image %s cannot be read: %w; %s, or pass --resolve-image never to let each node resolve the tag", t.image, failure, t.remedy())
 	}
 	if own != nil { // no registry has ever had it
 		keepImage(s, own)
@@ -113,8 +113,9 @@ func (t *tag) remedy() string {
 		return "renew it with " + login + ", or with 'docker login' if you use --with-registry-auth"
 	case imagespec.Denied:
 		return "check with 'shoal registry ls' that a working login covers this stack"
+	default:
+		return "try again when the registry responds"
 	}
-	return "try again when the registry responds"
 }
 
 func platformRemedy(own *swarm.ServiceSpec) string {

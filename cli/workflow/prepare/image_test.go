@@ -35,7 +35,7 @@ func services(text string) (specs []swarm.ServiceSpec) {
 		if strings.HasPrefix(name, "db") {
 			c.Mounts = []mount.Mount{{Source: "data", Target: "/data"}}
 		}
-		specs = append(specs, swarm.ServiceSpec{Annotations: swarm.Annotations{Name: name}, TaskTemplate: swarm.TaskSpec{ContainerSpec: c}})
+		specs = append(specs, swarm.ServiceSpec{Name: name, TaskTemplate: swarm.TaskSpec{ContainerSpec: c}})
 	}
 	return specs
 }

@@ -33,10 +33,11 @@ type format struct {
 	decode func(data []byte) (e dockerlog.Entry, size int, err error)
 }
 
-var (
-	jsonFormat  = format{marker: `{"log":"`, decode: decodeJSON}
-	localFormat = format{marker: "\n\x06std", markerOffset: lengthSize, decode: decodeLocal}
-)
+func jsonFormat() format { return format{marker: `{"log":"`, decode: decodeJSON} }
+
+func localFormat() format {
+	return format{marker: "\n\x06std", markerOffset: lengthSize, decode: decodeLocal}
+}
 
 // next returns the first offset after 0 at which a record may start.
 func (f format) next(data []byte) (offset int, found bool) {

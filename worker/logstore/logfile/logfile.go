@@ -35,11 +35,11 @@ type Config struct {
 func (c Config) layout() (string, format) {
 	switch c.Driver {
 	case "json-file":
-		return filepath.Join(c.Dir, filepath.Base(c.Dir)+"-json.log"), jsonFormat
+		return filepath.Join(c.Dir, filepath.Base(c.Dir)+"-json.log"), jsonFormat()
 	case "local":
-		return filepath.Join(c.Dir, "local-logs", "container.log"), localFormat
+		return filepath.Join(c.Dir, "local-logs", "container.log"), localFormat()
 	}
-	return filepath.Join(c.Dir, "container-cached.log"), localFormat
+	return filepath.Join(c.Dir, "container-cached.log"), localFormat()
 }
 
 // Log is the content that a log had when it was opened.
