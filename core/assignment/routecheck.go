@@ -87,14 +87,13 @@ func (r Response) MayBeStarting() bool {
 
 // Describe says what the request has got.
 func (r RouteRequest) Describe(got Response) string {
-	outcome := fmt.Sprintf("gets the status %d", got)
-	switch {
-	case got == NoResponse:
-		outcome = "gets no response"
-	case got == TruncatedResponse:
-		outcome = "gets a truncated response"
-	case got == RedirectLoop:
-		outcome = "is redirected in a loop"
+	outcome, isSpecial := map[Response]string{
+		NoResponse:        "gets no response",
+		TruncatedResponse: "gets a truncated response",
+		RedirectLoop:      "is redirected in a loop",
+	}[got]
+	if !isSpecial {
+		outcome = fmt.Sprintf("gets the status %d", got)
 	}
 	return fmt.Sprintf("GET %s%s %s", r.Host, r.Path, outcome)
 }

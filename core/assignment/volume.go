@@ -27,6 +27,8 @@ type Volume struct {
 	// Exclusive delays the start while another container of the same service name and
 	// slot is running on the volume, or a writer that is no longer meant to run.
 	Exclusive bool `json:"exclusive,omitempty"`
+	// Overlaps exempts the container that the task replaces from Exclusive, for as long as that is meant to run.
+	Overlaps bool `json:"overlaps,omitempty"`
 	// SharedWith names the services whose writers Exclusive does not wait for.
 	SharedWith []string `json:"sharedWith,omitempty"`
 	// Sole extends Exclusive to every container that can write to the volume.

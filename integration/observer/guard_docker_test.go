@@ -52,6 +52,7 @@ var guardCases = map[string]guardCase{
 	"hang":      {from: "good", to: "hang", options: ",port_check=10s", failure: "GET hang.test/ gets no response"},
 	"bluegreen": {from: "good", to: "checkout", deploy: "update_config: {x-blue-green: {}}", hasClients: true, failure: "requests failed"},
 	"port":      {from: "good", to: "local-port", ports: `"19000:9000"`, failure: "stop publishing the port"},
+	"replicas":  {from: "good", to: "better", mounts: `, "data:/data"`, deploy: "replicas: 2"},
 	"warmup":    {from: "initialize", to: "warm-up", mounts: `, "data:/data"`},
 	"coldstart": {from: "warm-up", to: "errors", failure: "gets the status 500"},
 	"repair":    {from: "errors", to: "lose-child", problem: notify.OutOfMemory},

@@ -56,6 +56,8 @@ type Task struct {
 	HasEmptyVolume bool `json:",omitempty" level:"6"`
 	// TakesRoom means that it was placed in the room of the task that it replaces, which must stop first.
 	TakesRoom bool `json:",omitempty" level:"6"`
+	// Overlaps means that it was started while the task that it replaces may still use its volumes.
+	Overlaps bool `json:",omitempty" level:"6"`
 	// RunningSince is the index from which a task with Networks runs with its current addresses.
 	RunningSince uint64 `json:",omitempty"`
 	// SteadySince is the earlier UpdatedAt if the last status has only confirmed a provisional one, counted a kill

@@ -77,7 +77,7 @@ type Config struct {
 	// DialMesh connects to a task as a proxy does, and closes the connection; nil: the ports of routes are not checked.
 	DialMesh func(context.Context, assignment.Task, netip.AddrPort) error
 	// SendRequest sends a request to a task as a proxy does. It is required for tasks that have Requests.
-	SendRequest func(context.Context, netip.Addr, assignment.RouteRequest) assignment.Response
+	SendRequest func(context.Context, netip.Addr, assignment.RouteRequest) (_ assignment.Response, redirect string)
 	// Values and Files: nil refuses tasks that have secrets or configs.
 	Values Values
 	Files  Files

@@ -69,8 +69,8 @@ func (h *harness) boot() {
 		Engine: h.fake, NodeID: testNode, ClusterID: testCluster, Network: h.net, Values: h.values, Files: h.files, Fetch: h.fetch, Report: h.report,
 		Backlog: func(int) (int, error) { return 0, nil },
 		Log:     discard(), DialMesh: h.dial, SaveLog: h.saveLog,
-		SendRequest: func(context.Context, netip.Addr, assignment.RouteRequest) assignment.Response {
-			return assignment.Response(h.response.Load())
+		SendRequest: func(context.Context, netip.Addr, assignment.RouteRequest) (assignment.Response, string) {
+			return assignment.Response(h.response.Load()), ""
 		},
 	})
 	if err != nil {

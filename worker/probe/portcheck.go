@@ -66,7 +66,8 @@ type PortCheck struct {
 	Requests []assignment.RouteRequest
 	// WarmUp are requests whose 503 delays the task for a limited time.
 	WarmUp []assignment.RouteRequest
-	Send   func(context.Context, netip.Addr, assignment.RouteRequest) assignment.Response
+	// Send is RouteClient.Get.
+	Send func(context.Context, netip.Addr, assignment.RouteRequest) (assignment.Response, string)
 	// Dial connects as a proxy does, and closes the connection.
 	Dial func(context.Context, netip.AddrPort) error
 	// Listeners returns the listening TCP sockets of the task.
@@ -198,7 +199,7 @@ func (w *wait) explain(p assignment.PortCheck, err error, now time.Time) {
 	timedOut := taskstate.MessagePortTimeout
 	if p.Published {
 		timedOut = "no listener on port "
-		remedy = "the previous version listened there; if that is intended, stop publishing the port"
+		remedy = "the previous version listened there; if that is intended, add a readiness probe or stop publishing the port"
 	}
 	if since, limit := w.timeout(p); now.Sub(since) >= limit && w.partialSince.IsZero() {
 		w.timedOut = true

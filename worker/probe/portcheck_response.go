@@ -39,7 +39,7 @@ func (c PortCheck) awaitResponse(ctx context.Context, request assignment.RouteRe
 	reports := 0
 	for timeout := firstTimeout; ; timeout = min(2*timeout, maxTimeout) {
 		attempt, cancel := context.WithTimeout(ctx, timeout)
-		got := c.Send(attempt, c.Addr, request)
+		got, redirect := c.Send(attempt, c.Addr, request)
 		cancel()
 		if request.Accepts(got) || ctx.Err() != nil {
 			return
@@ -47,7 +47,11 @@ func (c PortCheck) awaitResponse(ctx context.Context, request assignment.RouteRe
 		if got != last && reports < maxReports {
 			last = got
 			reports++
-			report(PortStatus{Reason: taskstate.ReasonPortClosed, Message: describeResponse(request, got), Response: got})
+			message := describeResponse(request, got)
+			if redirect != "" {
+				message += fmt.Sprintf(" after a redirect to %.100s", redirect)
+			}
+			report(PortStatus{Reason: taskstate.ReasonPortClosed, Message: message, Response: got})
 		}
 		if pause.Wait(ctx) != nil {
 			return
@@ -83,5 +87,6 @@ func (c PortCheck) awaitWarmUp(ctx context.Context, report func(PortStatus)) {
 func (c PortCheck) isWarmingUp(ctx context.Context, request assignment.RouteRequest) bool {
 	ctx, cancel := context.WithTimeout(ctx, warmUpTimeout)
 	defer cancel()
-	return c.Send(ctx, c.Addr, request) == http.StatusServiceUnavailable
+	got, _ := c.Send(ctx, c.Addr, request)
+	return got == http.StatusServiceUnavailable
 }

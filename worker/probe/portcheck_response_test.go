@@ -26,14 +26,14 @@ func TestWarmUp(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			warmAt := time.Now().Add(test.lasts)
 			check := PortCheck{Ports: []assignment.PortCheck{{Port: 80, Timeout: test.portCheck}}, WarmUp: []assignment.RouteRequest{{Port: 80, Path: "/"}}}
-			check.Send = func(ctx context.Context, _ netip.Addr, _ assignment.RouteRequest) assignment.Response {
+			check.Send = func(ctx context.Context, _ netip.Addr, _ assignment.RouteRequest) (assignment.Response, string) {
 				if time.Now().After(warmAt) {
-					return http.StatusOK
+					return http.StatusOK, ""
 				}
 				if test.response == assignment.NoResponse {
 					<-ctx.Done()
 				}
-				return test.response
+				return test.response, ""
 			}
 			if got := (program{sockets: "0.0.0.0:80"}).run(t.Context(), check); got != test.want {
 				t.Errorf("%s: got %q, want %q", name, got, test.want)

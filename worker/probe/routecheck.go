@@ -31,16 +31,17 @@ type RouteClient struct {
 	Routes func(host string) []ingress.Route
 }
 
-// Get returns the status of a request, after the redirects within its route.
-func (c RouteClient) Get(ctx context.Context, addr netip.Addr, r assignment.RouteRequest) assignment.Response {
+// Get returns the status of a request after the redirects within its route, and the path to which those have led, or "".
+func (c RouteClient) Get(ctx context.Context, addr netip.Addr, r assignment.RouteRequest) (_ assignment.Response, redirect string) {
 	v := newVisit(r, c.Routes)
 	for range maxVisitRedirects {
-		status, response := c.send(ctx, addr, r, v.request(addr))
+		status, response := c.send(ctx, addr, r, v.request(addr)) //nolint:bodyclose // send has closed it
 		if !status.Works() || !v.follow(response) {
-			return status
+			return status, redirect
 		}
+		redirect = v.public.EscapedPath()
 	}
-	return assignment.RedirectLoop
+	return assignment.RedirectLoop, ""
 }
 
 // send returns the response with a closed body, or nil if there is none.
@@ -95,11 +96,12 @@ func (c RouteClient) Sample(ctx context.Context, addr netip.Addr, check assignme
 
 // bestOfThree keeps one chance error or success from deciding. The first response of a slow task has to do.
 func (c RouteClient) bestOfThree(ctx context.Context, addr netip.Addr, r assignment.RouteRequest) assignment.Response {
-	first := c.Get(ctx, addr, r)
-	second := c.Get(ctx, addr, r)
+	first, _ := c.Get(ctx, addr, r)
+	second, _ := c.Get(ctx, addr, r)
 	agree := first.Works() == second.Works() && first.Succeeds() == second.Succeeds()
 	if agree || ctx.Err() != nil {
 		return first
 	}
-	return c.Get(ctx, addr, r)
+	third, _ := c.Get(ctx, addr, r)
+	return third
 }

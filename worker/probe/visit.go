@@ -41,7 +41,9 @@ func newVisit(r assignment.RouteRequest, routes func(string) []ingress.Route) *v
 func (v *visit) request(addr netip.Addr) *http.Request {
 	var id [16]byte
 	_, _ = rand.Read(id[:]) // it never fails
-	header := http.Header{"User-Agent": {assignment.RouteCheckName}, "Accept": {"*/*"}, "X-Request-Id": {hex.EncodeToString(id[:])}}
+	header := http.Header{
+		"User-Agent": {assignment.RouteCheckName}, "Accept": {"*/*"}, "Accept-Language": {"en"}, "X-Request-Id": {hex.EncodeToString(id[:])},
+	}
 	for _, h := range v.Headers {
 		header.Set(h.Name, h.Value)
 		if h.Value == "" {

@@ -26,7 +26,7 @@ func (a *Agent) checkWriters(ctx context.Context, v assignment.Volume, source, c
 		}
 		sameSlot := u.Labels[a.cfg.TaskLabel] != "" && slotOf(u.Name) == slotOf(containerName)
 		mayReplace := a.isStopping(u) && !slices.Contains(v.SharedWith, u.Labels[serviceNameLabel])
-		if sameSlot || u.Writable[source] && (v.Sole || mayReplace) {
+		if sameSlot && !v.Overlaps || u.Writable[source] && (v.Sole || mayReplace) {
 			return awaitStop(u)
 		}
 	}

@@ -123,7 +123,7 @@ func (o *observer) measurePorts(ctx context.Context, v *state.View, s *state.Ser
 func (o *observer) recheckOld(ctx context.Context, v *state.View, s *state.Service, e *observations) {
 	old := newestReady(v, s, false)
 	if old == nil || e.path.state == healthy && !hasRejectedTask(v, s) {
-		e.oldFailure = ""
+		e.oldFails = false
 		e.oldAskedAt = time.Time{}
 		return
 	}
@@ -133,11 +133,14 @@ func (o *observer) recheckOld(ctx context.Context, v *state.View, s *state.Servi
 		return !slices.Contains(baseline.Routes, r.Match)
 	})
 	responses := o.ask(ctx, old, requests, baselineTimeout)
-	e.oldFailure = ""
 	e.oldAskedAt = time.Now()
+	if e.oldAskedAt.Sub(e.oldFailedAt) >= errorTime { // the new version gets its usual time to recover too
+		e.oldFails = false
+	}
 	for i, response := range responses {
 		if !requests[i].Accepts(response) {
-			e.oldFailure = requests[i].Describe(response)
+			e.oldFails = true
+			e.oldFailedAt = e.oldAskedAt
 		}
 	}
 }

@@ -114,7 +114,7 @@ func (c *evaluation) describeFailure(s health) string {
 	if !s.reason.OfResponses() {
 		return s.message
 	}
-	if c.observed.oldFailure != "" && c.hasOutsideCause() {
+	if c.observed.oldFails && c.hasOutsideCause() {
 		return "the new version has not worked since the update began: " + s.message + "; the old one fails now too, so check what both depend on"
 	}
 	advice := "set the route option port_check to off, or to a longer time"

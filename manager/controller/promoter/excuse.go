@@ -1,7 +1,6 @@
 package promoter
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -11,7 +10,6 @@ import (
 	"shoal/core/assignment"
 	"shoal/core/converge"
 	"shoal/core/taskstate"
-	"shoal/manager/plan/query"
 	"shoal/manager/task/orchestrator/depend"
 	"shoal/raftstore/state"
 )
@@ -23,17 +21,24 @@ func (c *evaluation) isExcused() bool { return c.awaitsPeer() || c.hasOutsideCau
 // Until that has been asked, it may.
 func (c *evaluation) hasOutsideCause() bool {
 	isUnknown := c.observed.oldAskedAt.IsZero() && hasRejectedTask(c.view, c.service) && newestReady(c.view, c.service, false) != nil
-	if c.observed.oldFailure == "" && !isUnknown {
+	if !c.observed.oldFails && !isUnknown {
 		return false
 	}
+	own := c.view.Revision(c.service.ID, c.service.Trial.Revision)
 	for peer := range c.view.ServicesOfStack(c.service.Spec.Labels[stackspec.Label]) {
 		r := c.view.Revision(peer.ID, peer.Revision)
-		hasChanged := r != nil && !r.CreatedAt.Before(c.service.Trial.StartedAt)
-		if peer.ID != c.service.ID && hasChanged && c.mayNeed(peer) {
+		changesTogether := own != nil && r != nil && r.CreatedAt.Equal(own.CreatedAt)
+		if peer.ID != c.service.ID && changesTogether && c.mayNeed(peer) && !c.isWorker(peer) {
 			return false
 		}
 	}
 	return true
+}
+
+// isWorker reports whether a peer has the service's image, and neither a route nor the task of a migration.
+func (c *evaluation) isWorker(peer *state.Service) bool {
+	isMigration := converge.IsJob(&peer.Spec) || c.view.HasFinishedOnce(peer)
+	return !isMigration && !peer.Routed() && c.view.SameImage(peer, c.service)
 }
 
 // awaitsPeer reports whether another service of the stack, such as a database or a migration, may explain the errors.
@@ -56,12 +61,9 @@ func (c *evaluation) mayNeed(peer *state.Service) bool {
 	if c.view.JobPolicy(peer).Scheduled() || converge.Periodic(&peer.Spec) {
 		return false
 	}
-	imageOf := func(s *state.Service) string {
-		return cmp.Or(query.Deref(c.view.RunOf(s)).ImageID, query.Deref(s.Spec.TaskTemplate.ContainerSpec).Image)
-	}
 	isDependency := slices.ContainsFunc(c.service.DependsOn, func(d api.Dependency) bool { return strings.EqualFold(d.Service, peer.Spec.Name) })
 	runsOnce := converge.IsJob(&peer.Spec) || converge.RunsOnce(&peer.Spec)
-	return isDependency || runsOnce || peer.Routed() || imageOf(peer) != imageOf(c.service)
+	return isDependency || runsOnce || peer.Routed() || !c.view.SameImage(peer, c.service)
 }
 
 // isStartingUp is false for a task that is failing itself, or waits for another service.

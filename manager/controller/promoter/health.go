@@ -84,7 +84,7 @@ const (
 // decide is the rule for rolling, blue-green and canary updates:
 //
 //	health              before its deadline   after it
-//	healthy             proceed               proceed
+//	healthy             proceed
 //	degraded            wait                  proceed
 //	unhealthy           wait                  fail
 //	unhealthy, excused  wait                  fail, at the later deadline

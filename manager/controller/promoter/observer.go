@@ -32,10 +32,10 @@ type observations struct {
 	failedRounds                int
 	lastFailure                 string
 	working, found              []string // see state.Verdict
-	// oldFailure describes a request of the baseline that the old version fails now, as of oldAskedAt.
-	oldFailure string
-	oldAskedAt time.Time
-	regression regressionWatch
+	// oldFails means that the old version has just failed a request of the baseline too.
+	oldFails                bool
+	oldAskedAt, oldFailedAt time.Time
+	regression              regressionWatch
 }
 
 // observer sends the requests for one update of a service.

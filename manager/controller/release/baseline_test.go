@@ -94,6 +94,24 @@ func TestAnOutageDuringAnUpdate(t *testing.T) {
 	}
 }
 
+func TestAStoppedDatabaseIsNotTheFaultOfAnUpdate(t *testing.T) {
+	runWithSite(t, func(c *cluster) {
+		d := c.webStack("web:1")
+		d.Spec.Services = append(d.Spec.Services, service("db", "db:1"))
+		c.setProgram("web:1", c.needsDatabase(always(http.StatusOK)))
+		c.setProgram("web:2", changing(always(assignment.NoResponse), 20*time.Second, c.needsDatabase(always(http.StatusOK))))
+		c.deploys(stackspec.Deployed, d)
+		c.editWeb(func(s *api.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "web:2" })
+		for _, replicas := range []uint64{0, 1} {
+			db := get[api.Service](c, "/services/shop_db")
+			db.Spec.Mode.Replicated.Replicas = &replicas
+			c.post(fmt.Sprint("/services/shop_db/update?version=", db.Version.Index), db.Spec)
+			c.wait(2 * time.Minute)
+		}
+		c.verdictIs(api.VerdictPassed, "")
+	})
+}
+
 func TestANewTaskMustListenWhereTheOldOneDid(t *testing.T) {
 	publishing := func(s *api.ServiceSpec) {
 		s.Routes = nil

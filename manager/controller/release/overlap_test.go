@@ -57,6 +57,7 @@ func TestWhichUpdatesKeepTheOldTask(t *testing.T) {
 	anyNode := func(s *api.ServiceSpec) { s.TaskTemplate.Placement.Constraints = nil }
 	twoReplicas := func(s *api.ServiceSpec) { s.Mode.Replicated = &swarm.ReplicatedService{Replicas: new(uint64(2))} }
 	global := func(s *api.ServiceSpec) { s.Mode = swarm.ServiceMode{Global: &swarm.GlobalService{}} }
+	otherImage := func(s *api.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "browser:1" }
 	asJob := func(s *api.ServiceSpec) { s.Mode = swarm.ServiceMode{ReplicatedJob: &swarm.ReplicatedJob{}} }
 	for name, test := range map[string]struct {
 		web, peer edits
@@ -80,6 +81,7 @@ func TestWhichUpdatesKeepTheOldTask(t *testing.T) {
 		"a volume with two writers":  {web: edits{withMount(volume)}, peer: edits{withMount(volume)}, want: 1},
 		"a volume with a reader":     {web: edits{withMount(volume)}, peer: edits{withMount(readOnly)}},
 		"a volume that a job writes": {web: edits{withMount(volume)}, peer: edits{withMount(volume), asJob}},
+		"a volume with a browser":    {web: edits{withMount(volume)}, peer: edits{withMount(volume), otherImage}},
 		"its own directory":          {web: edits{withMount(directory)}},
 		"a shared directory":         {web: edits{withMount(directory)}, peer: edits{withMount(directory)}, want: 1},
 		"an empty VOLUME":            {before: (*cluster).reportEmptyVolume},
@@ -95,7 +97,7 @@ func TestWhichUpdatesKeepTheOldTask(t *testing.T) {
 				stack := func(image string) stackspec.Deploy {
 					d := c.webStack(image, test.web...)
 					if test.peer != nil {
-						peer := service("worker", "worker:1")
+						peer := service("worker", image)
 						for _, edit := range test.peer {
 							edit(&peer)
 						}

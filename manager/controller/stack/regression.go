@@ -41,6 +41,6 @@ func mayHaveConvertedData(v *state.View, stack *state.Stack, s *state.Service) b
 	if r != nil && r.CreatedAt.Before(stack.Since) {
 		return false
 	}
-	runsOnce := converge.RunsOnce(&s.Spec) || converge.IsJob(&s.Spec) && !v.JobPolicy(s).Scheduled()
+	runsOnce := v.HasFinishedOnce(s) || converge.IsJob(&s.Spec) && !v.JobPolicy(s).Scheduled()
 	return runsOnce || len(binding.WrittenBy(v, &s.Spec)) > 0
 }

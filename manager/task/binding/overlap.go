@@ -1,6 +1,7 @@
 package binding
 
 import (
+	"cmp"
 	"slices"
 
 	"shoal/api/volumespec"
@@ -9,7 +10,7 @@ import (
 )
 
 // OverlapConflict returns a volume or a host directory of s that nothing declares fit for two writers, or "".
-// It is fit if it is shareable, or if the stack has two writers on it anyway.
+// It is fit if it is shareable, or if the stack has two writers with the image of s on it anyway.
 func OverlapConflict(v *state.View, s *state.Service) string {
 	for _, m := range slices.Concat(DataMounts(v, &s.Spec), Directories(&s.Spec.TaskTemplate)) {
 		if m.exclusive(v.VolumeClaim(m.Source)) && !isShared(v, s, m) {
@@ -44,12 +45,14 @@ func isShared(v *state.View, s *state.Service, m Mount) bool {
 	return m.literal() && hasOtherWriter(v, s, m.Source)
 }
 
-// hasOtherWriter ignores jobs and setup services, which need not run at the same time as s.
+// hasOtherWriter ignores jobs and setup services, which need not run at the same time as s. It also ignores
+// other programs, such as a file browser, because they do not show that this one tolerates a second copy of itself.
 func hasOtherWriter(v *state.View, s *state.Service, source string) bool {
+	current := cmp.Or(v.ServiceByName(s.Spec.Name), s) // s may have an earlier task spec
 	writes := func(m Mount) bool { return m.Source == source && !m.ReadOnly }
 	for peer := range v.ServicesOfStack(stackOf(&s.Spec)) {
-		runsBriefly := converge.IsJob(&peer.Spec) || converge.RunsOnce(&peer.Spec) || converge.Periodic(&peer.Spec) || peer.OneOff != nil
-		if peer.Spec.Name == s.Spec.Name || runsBriefly || peer.Leaving || replicas(&peer.Spec) == 0 {
+		runsBriefly := converge.IsJob(&peer.Spec) || v.HasFinishedOnce(peer) || converge.Periodic(&peer.Spec) || peer.OneOff != nil
+		if peer.Spec.Name == s.Spec.Name || runsBriefly || peer.Leaving || replicas(&peer.Spec) == 0 || !v.SameImage(peer, current) {
 			continue
 		}
 		if slices.ContainsFunc(slices.Concat(Mounts(&peer.Spec.TaskTemplate), Directories(&peer.Spec.TaskTemplate)), writes) {

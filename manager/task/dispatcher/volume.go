@@ -18,6 +18,7 @@ func volumesOf(v *state.View, t *state.Task) (volumes []assignment.Volume) {
 	}
 	for _, tv := range t.Volumes {
 		out := assignment.Volume{Source: tv.Source, ReadOnly: tv.ReadOnly, Exclusive: tv.Exclusive}
+		out.Overlaps = t.Overlaps
 		out.Target = tv.Target
 		out.Private = tv.Private
 		out.ChecksReplicas = tv.ChecksReplicas

@@ -280,6 +280,11 @@ func (p *planner) start(s *slot, t *state.Task) {
 	case p.checkStart(s, t).Reason != NoWait:
 	case converge.IsJob(&p.svc.Spec):
 		p.desire(s, t, taskstate.Complete)
+	case slices.ContainsFunc(s.tasks, func(old *state.Task) bool { return p.overlaps(old, t) }):
+		p.edit(s, t, func(t *state.Task) {
+			t.Desired = taskstate.Running
+			t.Overlaps = true
+		})
 	default:
 		p.desire(s, t, taskstate.Running)
 	}
