@@ -368,3 +368,14 @@ func TestDataThatIsFirstWrittenAtShutdownGetsASnapshot(t *testing.T) {
 		c.equal("snapshots", c.snapshots(), "1")
 	})
 }
+
+func TestAPlanDoesNotWaitForASnapshot(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.deploys(stackspec.Deployed, stackOf("web:1"))
+		var plan stackspec.Plan
+		c.ok(c.request(http.MethodPost, shopStack+"?plan=true", stackOf("web:1", dbImage("db:2")), &plan))
+		if warnings := strings.Join(plan.Warnings, "; "); strings.Contains(warnings, "incomplete") {
+			c.t.Error(warnings)
+		}
+	})
+}

@@ -14,6 +14,7 @@ import (
 	"shoal/manager/plan/query"
 	"shoal/manager/task/allocator"
 	"shoal/manager/task/orchestrator"
+	"shoal/manager/task/orchestrator/update"
 	"shoal/manager/task/scheduler"
 	"shoal/raftstore/state"
 )
@@ -39,6 +40,7 @@ func (p *StackPlan) Preview() {
 	f := &foresight{draft: state.NewDraft(p.base), now: p.now, base: p.base}
 	var services []string
 	complete := f.apply(p.Changes)
+	f.now = f.now.Add(update.BaselineTimeout) // nobody measures the old versions
 	for i := range p.Out.Actions {
 		a := &p.Out.Actions[i]
 		if a.Kind != string(state.KindService) || a.Action == stackspec.Keep {

@@ -48,6 +48,7 @@ type planner struct {
 	budget int
 
 	rollbacks Rollbacks
+	isPreview bool // nobody takes snapshots or restores data
 
 	specs       map[uint64]state.Difference // of other revisions from the service's
 	parsed      map[uint64][]constraint.Constraint
@@ -103,6 +104,11 @@ func plan(v *state.View, serviceID string, born, now time.Time, newID func() str
 	p := newPlanner(v, serviceID, now)
 	p.born, p.newID, p.budget = born, newID, budget-slack
 	p.rollbacks = rollbacks
+	return p.plan(serviceID)
+}
+
+func (p *planner) plan(serviceID string) outcome {
+	v := p.view
 	slots := slotsOf(v, serviceID, p.svc == nil || p.svc.Spec.Mode.ReplicatedJob == nil)
 	if p.svc == nil {
 		p.remove(slots)

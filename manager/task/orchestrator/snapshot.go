@@ -49,7 +49,7 @@ func (p *planner) awaitRestore(_ *slot, t *state.Task) Wait {
 }
 
 func (p *planner) waitForData(t *state.Task, reason Reason, isClosed bool) Wait {
-	if !isClosed {
+	if !isClosed || p.isPreview {
 		return Wait{}
 	}
 	if t.Status.State == taskstate.Ready { // any other is planned again when it gets there

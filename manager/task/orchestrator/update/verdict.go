@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// baselineTimeout is how long an update waits for the leader to measure the old version.
-	baselineTimeout = 10 * time.Second
+	// BaselineTimeout is how long an update waits for the leader to measure the old version.
+	BaselineTimeout = 10 * time.Second
 	// peerPoll is how often a service checks for the baselines of the others in its stack.
 	peerPoll = 25 * time.Millisecond
 )
@@ -22,10 +22,10 @@ const (
 // A deploy changes nothing until all its services are measured, because a database that restarts makes them fail.
 func AwaitsBaseline(v *state.View, s *state.Service, now time.Time) time.Time {
 	if lacksBaseline(v, s, now) {
-		return s.Trial.StartedAt.Add(baselineTimeout)
+		return s.Trial.StartedAt.Add(BaselineTimeout)
 	}
 	stack := v.Stack(s.Spec.Labels[stackspec.Label])
-	if stack == nil || stack.Phase != stackspec.Deploying || now.Sub(stack.Since) >= baselineTimeout {
+	if stack == nil || stack.Phase != stackspec.Deploying || now.Sub(stack.Since) >= BaselineTimeout {
 		return time.Time{}
 	}
 	for peer := range v.ServicesOfStack(stack.Name) {
@@ -38,7 +38,7 @@ func AwaitsBaseline(v *state.View, s *state.Service, now time.Time) time.Time {
 
 func lacksBaseline(v *state.View, s *state.Service, now time.Time) bool {
 	isCompared := s.ComparesResponses() || s.ComparesPorts()
-	return isCompared && !v.Verdict(s.ID).IsAbout(s.Trial) && now.Sub(s.Trial.StartedAt) < baselineTimeout
+	return isCompared && !v.Verdict(s.ID).IsAbout(s.Trial) && now.Sub(s.Trial.StartedAt) < BaselineTimeout
 }
 
 // FailureAction returns what a failure does to the update of s. Without a choice of the user, an
