@@ -75,6 +75,8 @@ type BuildOptions struct {
 	CurrentBases []string `json:",omitempty"`
 	// PullOnly limits Pull to one of the CurrentBases, as NAME:TAG. The others keep their digests.
 	PullOnly string `json:",omitempty"`
+	// BuiltBases are exempt from Pull, because the same deploy has built them. They have the form NAME:TAG.
+	BuiltBases []string `json:",omitempty"`
 	// Secrets are by the ID in RUN --mount=type=secret.
 	Secrets map[string][]byte `json:",omitempty"`
 	// Credentials are for base images, by registry as in Docker's configuration.

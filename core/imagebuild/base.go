@@ -66,6 +66,9 @@ func (r *baseReader) read(buildKitSteps, classicLines []string) {
 func (j *job) pinnedBases(ctx context.Context) (pinned []string) {
 	for _, b := range j.bases.found {
 		tagged, found := j.resolve(ctx, b)
+		if !j.isOwn(tagged, found) {
+			continue
+		}
 		isPinnedByUser := bytes.Contains(j.dockerfile, []byte(found))
 		if found != "" && !isPinnedByUser && !j.isLocal(ctx, tagged) {
 			pinned = append(pinned, tagged+"@"+found.String())
@@ -73,6 +76,15 @@ func (j *job) pinnedBases(ctx context.Context) (pinned []string) {
 	}
 	slices.Sort(pinned)
 	return slices.Compact(pinned)
+}
+
+// isOwn is false for a base of a concurrent build, whose steps BuildKit reports to both if they have the same layers.
+func (j *job) isOwn(tagged string, found digest.Digest) bool {
+	written, isNamed := j.written[tagged]
+	if !isNamed {
+		return !j.namesAllBases
+	}
+	return written == "" || written == found
 }
 
 // isLocal reports whether the build has used an image that was built or loaded on the engine.

@@ -22,6 +22,7 @@ func Digest(options imagespec.BuildOptions, dockerfile []byte, files Dir) (strin
 	options.CurrentBases = nil
 	options.Pull = false
 	options.PullOnly = ""
+	options.BuiltBases = nil
 	sum := digest.SHA256.Digester()
 	if err := json.NewEncoder(sum.Hash()).Encode(options); err != nil {
 		return "", err

@@ -51,12 +51,23 @@ func Open(dir, dockerfile, inline string) (*Directory, error) {
 		return nil, fmt.Errorf("context %s is not a directory", s.dir)
 	}
 	if s.dockerfile == "" {
-		s.dockerfile = "Dockerfile"
+		s.dockerfile = DefaultDockerfile(dir)
 	}
+	dockerfile = s.dockerfile
 	if err := s.findDockerfile(inline); err != nil {
 		return nil, err
 	}
 	return s, s.readIgnore(dockerfile, inline)
+}
+
+// DefaultDockerfile returns the name of the Dockerfile in a context. As in Docker, it may be in lower case.
+func DefaultDockerfile(dir string) string {
+	_, errUpper := os.Lstat(filepath.Join(dir, "Dockerfile"))
+	_, errLower := os.Lstat(filepath.Join(dir, "dockerfile"))
+	if errUpper != nil && errLower == nil {
+		return "dockerfile"
+	}
+	return "Dockerfile"
 }
 
 func (s *Directory) findDockerfile(inline string) error {
@@ -88,9 +99,6 @@ func (s *Directory) findDockerfile(inline string) error {
 func (s *Directory) readIgnore(own, inline string) error {
 	names := []string{filepath.Join(s.dir, ignoreName)}
 	if inline == "" {
-		if own == "" {
-			own = "Dockerfile"
-		}
 		if !filepath.IsAbs(own) {
 			own = filepath.Join(s.dir, own)
 		}

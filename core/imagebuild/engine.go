@@ -92,6 +92,9 @@ type job struct {
 	files      Context
 	dockerfile []byte            // as the user has written it; that of files has the digests of choices
 	choices    map[string]choice // by NAME:TAG
+	// written has the tags that the Dockerfile names, with the digests that it was given. namesAllBases means that it has no others.
+	written       map[string]digest.Digest
+	namesAllBases bool
 
 	id       string
 	bases    baseReader
@@ -106,10 +109,17 @@ func (j *job) prepare(ctx context.Context) (err error) {
 	}
 	if j.options.Pull && j.options.PullOnly == "" {
 		j.options.CurrentBases = nil
-		return nil
 	}
 	isPulled := func(base string) bool { return strings.HasPrefix(base, j.options.PullOnly+"@") }
 	j.options.CurrentBases = slices.DeleteFunc(slices.Clone(j.options.CurrentBases), isPulled)
+	if j.options.Pull && len(j.options.BuiltBases) > 0 {
+		if err := j.pullOtherBases(ctx); err != nil {
+			return err
+		}
+	}
+	if j.options.Pull && j.options.PullOnly == "" {
+		return nil
+	}
 	return j.pinBases(ctx)
 }
 

@@ -41,7 +41,9 @@ func (j *job) pinBases(ctx context.Context) error {
 	if pinned := withDigests(j.dockerfile, references, digests); !bytes.Equal(pinned, j.dockerfile) {
 		j.files = j.files.withDockerfile(pinned)
 	}
-	if j.files != nil && !hasUnknown {
+	j.written = digests
+	j.namesAllBases = j.files != nil && !hasUnknown
+	if j.namesAllBases {
 		return nil
 	}
 	for _, current := range j.options.CurrentBases {

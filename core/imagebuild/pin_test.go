@@ -97,3 +97,12 @@ func TestAnUpdateOfOneBaseKeepsTheOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestTheBasesOfAConcurrentBuildAreIgnored(t *testing.T) {
+	own, other := digest.FromString("own"), digest.FromString("other")
+	j := &job{written: map[string]digest.Digest{"os:1": own}, namesAllBases: true, choices: map[string]choice{"os:1": {digest: own}}}
+	j.bases.read([]string{"[1/2] FROM os:1@" + other.String(), "[1/2] FROM os:2@" + other.String(), "[1/2] FROM os:1@" + own.String()}, nil)
+	if got, want := j.pinnedBases(t.Context()), []string{"os:1@" + own.String()}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

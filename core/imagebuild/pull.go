@@ -37,6 +37,21 @@ func (j *job) pullBases(ctx context.Context) error {
 	return nil
 }
 
+// pullOtherBases pulls what the builder would have, except the bases that were just built, and lets it use the engine's images.
+func (j *job) pullOtherBases(ctx context.Context) error {
+	for _, tagged := range BaseTags(j.dockerfile, j.options.Args) {
+		isRequested := j.options.PullOnly == "" || j.options.PullOnly == tagged
+		if !isRequested || slices.Contains(j.options.BuiltBases, tagged) {
+			continue
+		}
+		if err := j.pull(ctx, tagged); err != nil {
+			return err
+		}
+	}
+	j.options.Pull = false
+	return nil
+}
+
 // provide pulls an image that the engine lacks, or of which the build wants the newest version.
 func (j *job) provide(ctx context.Context, name string) error {
 	if _, err := j.Client.ImageInspect(ctx, name); err == nil && !j.options.Pull {

@@ -37,6 +37,15 @@ type referenceReader struct {
 	hasUnknown bool
 }
 
+// BaseTags returns the images that a Dockerfile names by their tags, as NAME:TAG.
+func BaseTags(dockerfile []byte, arguments map[string]*string) (tags []string) {
+	references, _ := referencesOf(string(dockerfile), arguments, nil)
+	for _, ref := range references {
+		tags = append(tags, ref.tagged)
+	}
+	return tags
+}
+
 // referencesOf returns the images that a Dockerfile does not pin. predefined are the variables that need no ARG.
 func referencesOf(dockerfile string, arguments map[string]*string, predefined map[string]string) (_ []imageReference, hasUnknown bool) {
 	r := referenceReader{arguments: arguments, variables: map[string]string{}}

@@ -132,5 +132,12 @@ func keptBases(t *testing.T, s *harness.RegistrySite) {
 			t.Errorf("a local image is followed: %s", got)
 		}
 	}
+
+	// The base of app is built by a service that follows it in the alphabet.
+	const withBuiltBase = `printf 'FROM %s:base\nCOPY page /\nARG NEXT\nENV VERSION=$NEXT\n' >base.Dockerfile; printf 'FROM built-base\n' >Dockerfile
+		echo 'services: {zbase: {image: built-base, build: {dockerfile: base.Dockerfile, args: [NEXT]}, deploy: {replicas: 0}}}' >base.yaml`
+	user.Expect(t, fmt.Sprintf(withBuiltBase, s.Repo), 0)
+	deploy("NEXT=first", "-d -c compose.yaml -c base.yaml", "first")
+	deploy("NEXT=second", "-d --pull", "second")
 	user.Expect(t, "shoal stack rm kept", 0)
 }

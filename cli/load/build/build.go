@@ -55,6 +55,8 @@ type Image struct {
 	// CurrentBases and PullOnly are the options of those names in imagespec.
 	CurrentBases []string
 	PullOnly     string
+	// builtBases are the images of the same deploy that its Dockerfile names, as NAME:TAG.
+	builtBases []string
 }
 
 // Builder builds images on one engine. Without Upload or Send, it must be that of a node of
@@ -94,6 +96,7 @@ func (b Builder) Run(ctx context.Context, images []Image, spec *stackspec.Spec) 
 	if err != nil {
 		return err
 	}
+	images = basesFirst(images)
 	releaseBuiltBases(images)
 	done := map[string]built{}
 	buildGroup := b.buildGroup
@@ -117,6 +120,9 @@ func (i Image) Options() imagespec.BuildOptions {
 		Tags: append([]string{i.Name}, i.Tags...), Args: i.Args, Target: i.Target, Labels: i.Labels, Network: i.Network,
 		ShmSize: i.ShmSize, ExtraHosts: i.ExtraHosts, Ulimits: i.Ulimits, CacheFrom: i.CacheFrom, Platform: i.Platform,
 		Isolation: i.Isolation, Pull: i.Pull, NoCache: i.NoCache, Secrets: i.Secrets, CurrentBases: i.CurrentBases, PullOnly: i.PullOnly,
+	}
+	if i.Pull {
+		options.BuiltBases = i.builtBases
 	}
 	if imagebuild.IsRemote(i.Context) {
 		options.RemoteContext = i.Context

@@ -318,3 +318,17 @@ func TestEachImageKeepsItsBase(t *testing.T) {
 		t.Errorf("bases of the builds (-want +got):\n%s", diff)
 	}
 }
+
+func TestBasesAreBuiltFirstAndNotPulled(t *testing.T) {
+	dir := tree(t, map[string]string{"app/dockerfile": "FROM mybase\nCOPY --from=tools:1 /a /\n", "base/Dockerfile": "FROM os:1\n"})
+	var got []string
+	for _, i := range basesFirst([]Image{
+		{Name: "app", Context: filepath.Join(dir, "app"), Pull: true},
+		{Name: "mybase", Context: filepath.Join(dir, "base"), Pull: true},
+	}) {
+		got = append(got, fmt.Sprint(i.Name, i.Options().BuiltBases))
+	}
+	if want := []string{"mybase[]", "app[mybase:latest]"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

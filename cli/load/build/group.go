@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"shoal/core/imagebuild"
 	"shoal/internal/docker/pin"
 )
 
@@ -60,6 +61,45 @@ func (i Image) keepsOtherBase(other Image) bool {
 func isVersionOf(name string) func(base string) bool {
 	prefix := pin.WithTag(name) + "@"
 	return func(base string) bool { return strings.HasPrefix(base, prefix) }
+}
+
+// basesFirst sorts the images so that each follows those that its Dockerfile names, and notes them.
+func basesFirst(images []Image) (sorted []Image) {
+	isVisited := make([]bool, len(images))
+	var visit func(n int)
+	visit = func(n int) {
+		if isVisited[n] {
+			return
+		}
+		isVisited[n] = true
+		image := images[n]
+		for _, tagged := range image.baseTags() {
+			base := slices.IndexFunc(images, func(other Image) bool { return other.Name != image.Name && other.hasTag(tagged) })
+			if base >= 0 {
+				visit(base)
+				image.builtBases = append(image.builtBases, tagged)
+			}
+		}
+		sorted = append(sorted, image)
+	}
+	for n := range images {
+		visit(n)
+	}
+	return sorted
+}
+
+// baseTags returns none for a remote context, or for files that the build will report as unreadable.
+func (i Image) baseTags() []string {
+	files, err := i.open()
+	if err != nil || files == nil {
+		return nil
+	}
+	dockerfile, _, _ := files.Dockerfile()
+	return imagebuild.BaseTags(dockerfile, i.Args)
+}
+
+func (i Image) hasTag(tagged string) bool {
+	return slices.ContainsFunc(i.Options().Tags, func(name string) bool { return pin.WithTag(name) == tagged })
 }
 
 // releaseBuiltBases lets an image follow a base that the same deploy builds.

@@ -58,7 +58,7 @@ func (d *digester) addBuild(stack string, image build.Image) error {
 
 // checkInCheckout refuses what would be another file on the machine of the commit's author.
 func (d *digester) checkInCheckout(image build.Image) error {
-	dockerfile := cmp.Or(image.Dockerfile, "Dockerfile")
+	dockerfile := cmp.Or(image.Dockerfile, imagebuild.DefaultDockerfile(image.Context))
 	if !filepath.IsAbs(dockerfile) {
 		dockerfile = filepath.Join(image.Context, dockerfile)
 	}
