@@ -109,7 +109,7 @@ func (s *scenario) editService() {
 	s.click("#heading button", "Edit")
 	s.awaitText("#edit .preview", "GREETING=good day")
 	s.fillField("image", localImage+":2")
-	s.awaitText("#edit .command code", "^shoal service update shop_web --image localhost/busybox:2 --update-failure-action=rollback$")
+	s.awaitText("#edit .command code", "^shoal service update shop_web --image localhost/busybox:2$")
 	s.submit("Show plan", "(?s)overwrites.*busybox:1.*busybox:2")
 	s.checkLayout("edit")
 	s.submit("Apply", "Updating shop_web")
