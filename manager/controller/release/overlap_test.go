@@ -44,6 +44,13 @@ func (c *cluster) reportEmptyVolume() {
 	}
 }
 
+// markAdopted gives the ready task a spec that only its node knows.
+func (c *cluster) markAdopted() {
+	adopted := *c.store.View().Task(c.readyTask())
+	adopted.Outdated = true
+	c.store.Put(&adopted)
+}
+
 func TestWhichUpdatesKeepTheOldTask(t *testing.T) {
 	type edits = []func(*api.ServiceSpec)
 	volume := mount.Mount{Type: mount.TypeVolume, Source: "shop_files", Target: "/data"}
@@ -84,6 +91,7 @@ func TestWhichUpdatesKeepTheOldTask(t *testing.T) {
 		"a volume with a browser":    {web: edits{withMount(volume)}, peer: edits{withMount(volume), otherImage}},
 		"its own directory":          {web: edits{withMount(directory)}},
 		"a shared directory":         {web: edits{withMount(directory)}, peer: edits{withMount(directory)}, want: 1},
+		"a task from a restore":      {before: (*cluster).markAdopted},
 		"an empty VOLUME":            {before: (*cluster).reportEmptyVolume},
 		"a shareable VOLUME":         {web: edits{shareable}, before: (*cluster).reportEmptyVolume, want: 1},
 		"a VOLUME with data":         {before: func(c *cluster) { c.reportData(imageKind{isPrivate: true}) }},

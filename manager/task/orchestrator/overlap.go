@@ -15,7 +15,8 @@ func (p *planner) overlaps(old, next *state.Task) bool {
 	if !isReplacement || !hasOwnRoom || !update.PrefersOverlap(p.view, p.svc) {
 		return false
 	}
-	if binding.MayGetData(p.view, old) || binding.Evicted(p.view, old) {
+	hasUnknownSpec := old.Outdated // it was adopted after a restore
+	if hasUnknownSpec || binding.MayGetData(p.view, old) || binding.Evicted(p.view, old) {
 		return false
 	}
 	return p.allowsOverlap(old.Revision) && p.allowsOverlap(next.Revision)
