@@ -46,9 +46,9 @@ type field struct {
 	Max               uint64
 	Hint, Placeholder string
 	// Flag and Unit surround the value in the command, or each line of a text area. Of a Secret, only Flag is shown.
-	Flag, Unit                string
-	Choices                   []string
-	Secret, Optional, Checked bool
+	Flag, Unit       string
+	Choices          []string
+	Secret, Optional bool
 }
 
 // outcome reports an action that the managers have accepted.

@@ -29,7 +29,7 @@ var events = []event{
 	{name: "loopback", weight: 1, plan: deploys(broken(loopback))},
 	// Without a timeout, shoal waits for minutes, as it must for a server that is only slow.
 	{name: "no-listener", weight: 1, plan: withFlags(deploys(broken(noListener)), "--timeout", "20s")},
-	{name: "wrong-port", weight: 1, plan: deploys(wrongRoutePort)},
+	{name: "wrong-port", weight: 1, plan: withFlags(deploys(wrongRoutePort), "--timeout", "40s")},
 	{name: "not-found", weight: 1, plan: deploys(broken(notFound))},
 	{name: "redirect-loop", weight: 1, plan: deploys(broken(loops))},
 	{name: "bad-login", weight: 1, plan: deploys(broken(badLogin))},
