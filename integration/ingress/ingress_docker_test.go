@@ -196,7 +196,7 @@ func TestGuestbookInChromium(t *testing.T) {
 	harness.Must(t, os.CopyFS(s.user.Dir, os.DirFS("../../examples/guestbook")))
 	harness.Must(t, lab.Build(t.Context(), "shoal/examples/guestbook", filepath.Join(s.user.Dir, "rootfs/guestbook")))
 	s.write(t, "compose.override.yaml", "services: {web: {x-route: 'book.test:8080'}}")
-	s.user.Expect(t, "shoal stack deploy --quiet guestbook", 0)
+	s.user.Expect(t, "shoal stack deploy --quiet -c compose.yaml -c compose.override.yaml guestbook", 0)
 	s.serves(t, "https://book.test/", "Welcome to the guestbook") // verifies the chain, which the browser skips
 	for _, h := range s.Hosts() {
 		page := chromium.Start(t, s.Host(1), "MAP book.test "+h.Addr)
