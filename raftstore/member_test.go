@@ -164,7 +164,11 @@ func TestAddNonvoterRefusals(t *testing.T) {
 		if err := c.stores["n2"].TransferLeadership(t.Context()); !errors.Is(err, ErrNotLeader) {
 			t.Errorf("transfer by a follower: %v", err)
 		}
-		must(t, s.AddNonvoter(t.Context(), "n2", "n2:9999")) // it moved
+		// A manager that has moved no longer responds at its old address. The library
+		// would handle such a response without the lock that it takes to change the address.
+		c.cut("n2")
+		c.until("n2 is missed")(func() bool { p, err := s.peer("n2"); return err == nil && !p.Reachable })
+		must(t, s.AddNonvoter(t.Context(), "n2", "n2:9999"))
 		if p, err := s.peer("n2"); err != nil || p.Addr != "n2:9999" || !p.Voter {
 			t.Errorf("peer = %+v, %v", p, err)
 		}
