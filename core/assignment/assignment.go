@@ -80,6 +80,8 @@ type Task struct {
 	Volumes []Volume `json:"volumes,omitempty"`
 	// UsedBinds are sources of bind mounts that hold the data of earlier tasks.
 	UsedBinds []string `json:"usedBinds,omitempty"`
+	// HasEmptyVolume means that the managers know of a VOLUME of the image to which the task has not written yet.
+	HasEmptyVolume bool `json:"hasEmptyVolume,omitempty"`
 	// ExtraReplica rejects the task if it is a database that would start on untracked data, separate from that of the first replica.
 	ExtraReplica bool `json:"extraReplica,omitempty"`
 	// Dependent means that the service has dependencies, which only the leader can check.

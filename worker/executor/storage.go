@@ -188,6 +188,9 @@ func watchStorage(ctx context.Context, last storageResult, examine func() (*task
 
 // isRecorded reports whether the assignment of a task reflects all of s.
 func isRecorded(t assignment.Task, s *taskstate.Storage) bool {
+	if s.Unwritten != "" && !t.HasEmptyVolume {
+		return false
+	}
 	isUnknown := func(dir string) bool { return !slices.Contains(t.UsedBinds, dir) }
 	return !slices.ContainsFunc(s.Remote, isUnknown) && !slices.ContainsFunc(s.Mounts, func(m taskstate.DataMount) bool {
 		v := t.VolumeOf(m)

@@ -139,7 +139,7 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 			ID: t.ID, ServiceID: t.ServiceID, Revision: t.Revision, Slot: t.Slot, Job: t.JobIteration != nil,
 			Desired: t.Desired, GenericResources: t.GenericResources, Status: t.Status, Withdrawn: t.Withdrawn,
 			Hold: held.has(t.ID), Volumes: volumesOf(v, t), UsedBinds: t.UsedBinds, NewRelease: isNewRelease(v, t),
-			Restarts: taskstate.History(t.Restarts), CheckEarly: isReplacement(v, t),
+			Restarts: taskstate.History(t.Restarts), CheckEarly: isReplacement(v, t), HasEmptyVolume: t.HasEmptyVolume,
 		}
 		if s := v.Service(t.ServiceID); s != nil {
 			task.MustListen = s.ExpectedPorts(v.Verdict(s.ID), t)
