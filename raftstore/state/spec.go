@@ -6,7 +6,6 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/core/converge"
-	"shoal/core/taskstate"
 	"shoal/internal/jsonfield"
 )
 
@@ -77,19 +76,6 @@ func RunsOnce(s *swarm.ServiceSpec) bool { return converge.RunsOnce(s) }
 // SameJSON reports whether two values are the same in JSON, where what is empty
 // counts as absent.
 func SameJSON(a, b any) bool { return jsonfield.Equal(a, b) }
-
-// HasFinishedOnce reports whether s is a setup service, such as a migration. A worker has the same restart policy, but does not exit with 0.
-func (v *View) HasFinishedOnce(s *Service) bool {
-	if !RunsOnce(&s.Spec) {
-		return false
-	}
-	for t := range v.TasksOfService(s.ID) {
-		if t.Status.State == taskstate.Complete {
-			return true
-		}
-	}
-	return false
-}
 
 // SameImage reports whether two services run the same image, which their builds may have given different names.
 func (v *View) SameImage(a, b *Service) bool { return v.imageOf(a) == v.imageOf(b) }

@@ -37,7 +37,7 @@ func (c *evaluation) hasOutsideCause() bool {
 
 // isWorker reports whether a peer has the service's image, and neither a route nor the task of a migration.
 func (c *evaluation) isWorker(peer *state.Service) bool {
-	isMigration := converge.IsJob(&peer.Spec) || c.view.HasFinishedOnce(peer)
+	isMigration := converge.IsJob(&peer.Spec) || c.view.IsSetup(peer)
 	return !isMigration && !peer.Routed() && c.view.SameImage(peer, c.service)
 }
 

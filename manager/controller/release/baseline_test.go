@@ -144,6 +144,7 @@ func TestAnAutomaticUpdateThatRegresses(t *testing.T) {
 		problem notify.Kind
 	}{
 		"without data": {stackspec.Automatic, onFirstNode, 2 * time.Minute, "web:1", notify.DeployFailed},
+		"a new base":   {"git", onFirstNode, 2 * time.Minute, "web:1", notify.DeployFailed},
 		"with data":    {stackspec.Automatic, writes, 2 * time.Minute, "web:2", notify.DeployRegressed},
 		"by a user":    {"admin", onFirstNode, 2 * time.Minute, "web:2", notify.DeployRegressed},
 		"too late":     {stackspec.Automatic, onFirstNode, 16 * time.Minute, "web:2", notify.ServiceCrashing},
@@ -152,7 +153,7 @@ func TestAnAutomaticUpdateThatRegresses(t *testing.T) {
 			runWithSite(t, func(c *cluster) {
 				c.deploys(stackspec.Deployed, c.webStack("web:1", test.edit))
 				c.deploys(stackspec.Deployed, c.webStack("web:2", test.edit))
-				c.attribute(test.author, false)
+				c.attribute(test.author, test.author == "git")
 				c.wait(test.after)
 				c.locked(func() { c.failing = []string{"web:2"} })
 				c.wait(5 * time.Minute)

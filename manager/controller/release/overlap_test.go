@@ -66,6 +66,9 @@ func TestWhichUpdatesKeepTheOldTask(t *testing.T) {
 	global := func(s *api.ServiceSpec) { s.Mode = swarm.ServiceMode{Global: &swarm.GlobalService{}} }
 	otherImage := func(s *api.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "browser:1" }
 	asJob := func(s *api.ServiceSpec) { s.Mode = swarm.ServiceMode{ReplicatedJob: &swarm.ReplicatedJob{}} }
+	asSetup := func(s *api.ServiceSpec) {
+		s.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: swarm.RestartPolicyConditionNone}
+	}
 	for name, test := range map[string]struct {
 		web, peer edits
 		before    func(*cluster)
@@ -88,6 +91,7 @@ func TestWhichUpdatesKeepTheOldTask(t *testing.T) {
 		"a volume with two writers":  {web: edits{withMount(volume)}, peer: edits{withMount(volume)}, want: 1},
 		"a volume with a reader":     {web: edits{withMount(volume)}, peer: edits{withMount(readOnly)}},
 		"a volume that a job writes": {web: edits{withMount(volume)}, peer: edits{withMount(volume), asJob}},
+		"a set-up that still runs":   {web: edits{withMount(volume)}, peer: edits{withMount(volume), asSetup}},
 		"a volume with a browser":    {web: edits{withMount(volume)}, peer: edits{withMount(volume), otherImage}},
 		"its own directory":          {web: edits{withMount(directory)}},
 		"a shared directory":         {web: edits{withMount(directory)}, peer: edits{withMount(directory)}, want: 1},

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"shoal/api"
-	"shoal/core/converge"
 	"shoal/manager/plan/query"
 	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
@@ -41,6 +40,5 @@ func mayHaveConvertedData(v *state.View, stack *state.Stack, s *state.Service) b
 	if r != nil && r.CreatedAt.Before(stack.Since) {
 		return false
 	}
-	runsOnce := v.HasFinishedOnce(s) || converge.IsJob(&s.Spec) && !v.JobPolicy(s).Scheduled()
-	return runsOnce || len(binding.WrittenBy(v, &s.Spec)) > 0
+	return v.IsSetup(s) || len(binding.WrittenBy(v, &s.Spec)) > 0
 }

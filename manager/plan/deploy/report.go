@@ -76,7 +76,7 @@ func (p *StackPlan) startedJobs(since time.Time) (names []string) {
 		return slices.Contains(ran, t.Status.State) && !t.CreatedAt.Before(since)
 	}
 	for s := range p.base.ServicesOfStack(p.stack) {
-		if safeguard.IsJob(p.base, s) && slices.ContainsFunc(slices.Collect(p.base.TasksOfService(s.ID)), hasStarted) {
+		if p.base.IsDeployJob(s) && slices.ContainsFunc(slices.Collect(p.base.TasksOfService(s.ID)), hasStarted) {
 			names = append(names, s.Spec.Name)
 		}
 	}

@@ -51,7 +51,7 @@ func hasOtherWriter(v *state.View, s *state.Service, source string) bool {
 	current := cmp.Or(v.ServiceByName(s.Spec.Name), s) // s may have an earlier task spec
 	writes := func(m Mount) bool { return m.Source == source && !m.ReadOnly }
 	for peer := range v.ServicesOfStack(stackOf(&s.Spec)) {
-		runsBriefly := converge.IsJob(&peer.Spec) || v.HasFinishedOnce(peer) || converge.Periodic(&peer.Spec) || peer.OneOff != nil
+		runsBriefly := converge.IsJob(&peer.Spec) || v.IsSetup(peer) || converge.Periodic(&peer.Spec) || peer.OneOff != nil
 		if peer.Spec.Name == s.Spec.Name || runsBriefly || peer.Leaving || replicas(&peer.Spec) == 0 || !v.SameImage(peer, current) {
 			continue
 		}

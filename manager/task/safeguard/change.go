@@ -14,11 +14,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api"
 	"shoal/api/appspec"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
-	"shoal/core/converge"
 	"shoal/core/taskstate"
 	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
@@ -49,7 +47,7 @@ func Of(v *state.View, s *state.Service, revision uint64) *Change {
 	if revision != s.Revision && c.version != versionOf(&s.Spec, v.RunOf(s)) {
 		return nil
 	}
-	c.DataChange = state.DataChange{At: r.CreatedAt, Stack: s.Spec.Labels[stackspec.Label], Service: s.Spec.Name, IsJob: IsJob(v, s)}
+	c.DataChange = state.DataChange{At: r.CreatedAt, Stack: s.Spec.Labels[stackspec.Label], Service: s.Spec.Name, IsJob: v.IsDeployJob(s)}
 	c.isRollback = r.RollbackTo != 0 || isOfStackRollback(v, c.Stack, r)
 	// The hooks and the services of a release's operation are one change.
 	if release := v.Release(c.Stack); release != nil && isDuring(release.Operation, r.CreatedAt) {
@@ -81,28 +79,6 @@ func isOfStackRollback(v *state.View, name string, r *state.Revision) bool {
 	}
 	current := v.StackRevision(name, stack.Revision)
 	return current != nil && current.CreatedAt.Equal(r.CreatedAt) && (current.RollbackTo != 0 || current.ReleaseRollback)
-}
-
-// IsJob reports whether a deploy runs s to completion. Many servers have a restart policy that would allow that.
-func IsJob(v *state.View, s *state.Service) bool {
-	if converge.IsJob(&s.Spec) {
-		return !v.JobPolicy(s).Scheduled()
-	}
-	if !converge.RunsOnce(&s.Spec) {
-		return false
-	}
-	awaitsCompletion := func(d api.Dependency) bool {
-		return d.Condition == api.Completed && strings.EqualFold(d.Service, s.Spec.Name)
-	}
-	isDependency := false
-	for dependent := range v.Dependents(s.Spec.Name) {
-		if slices.ContainsFunc(dependent.DependsOn, awaitsCompletion) {
-			return true
-		}
-		isDependency = true
-	}
-	hasClients := isDependency || s.Routed() || len(s.Endpoint.Ports) > 0
-	return s.Spec.TaskTemplate.RestartPolicy.Condition == swarm.RestartPolicyConditionNone && !hasClients
 }
 
 // versionOf identifies the images of a task.
