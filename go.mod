@@ -2,6 +2,8 @@ module shoal
 
 go 1.27.0
 
+toolchain go1.27.5
+
 require (
 	filippo.io/age v1.4.0
 	github.com/Masterminds/semver/v3 v3.5.0
