@@ -44,11 +44,8 @@ func (t *translator) ingressRules(o *object, spec *networkingv1.IngressSpec, hos
 		}
 	}
 	class := cmp.Or(valueOf(spec.IngressClassName), o.meta.Annotations[classAnnotation])
-	if len(base.Allow) == 0 {
-		base.err = cmp.Or(base.err, checkPublicClass(class, "remove it, or add the annotation "+nginxPrefix+"allowlist-source-range"))
-	}
-	if base.err == nil && len(base.Allow) == 0 && !slices.Contains([]string{"", "nginx", "traefik", "haproxy", "public"}, class) {
-		o.at("spec.ingressClassName").warn("the routes of all classes are public: if those of %.60q are not, add allowlist-source-range", class)
+	if len(base.Allow) == 0 && !slices.Contains(publicIngressClasses, class) {
+		base.err = cmp.Or(base.err, notPublic(class, "remove it, or add the annotation "+nginxPrefix+"allowlist-source-range"))
 	}
 	for i, rule := range orZero(spec.Rules) {
 		r := base
@@ -70,14 +67,21 @@ func (t *translator) ingressRules(o *object, spec *networkingv1.IngressSpec, hos
 	return rules
 }
 
+// publicIngressClasses are the default names of controllers that serve everybody. That of AWS, alb, is internal by default.
+var publicIngressClasses = []string{"", "contour", "gce", "haproxy", "kong", "nginx", "public", "shoal", "traefik"}
+
 var privateClass = lazyregexp.New(`(?i)internal|private|intranet|vpn|tailscale|rilb`)
 
-// checkPublicClass refuses a class whose name suggests a controller that only some clients can reach.
+// checkPublicClass refuses the class of a Gateway, which always has one, if its name suggests a controller that only some clients can reach.
 func checkPublicClass(class, advice string) error {
 	if privateClass.MatchString(class) {
-		return fmt.Errorf("its class %.60q may not be public, while all routes share the same addresses: %s", class, advice)
+		return notPublic(class, advice)
 	}
 	return nil
+}
+
+func notPublic(class, advice string) error {
+	return fmt.Errorf("its class %.60q may not be public, while all routes share the same addresses: %s", class, advice)
 }
 
 func (t *translator) ingressTLS(o *object, r *ingress.Route, entries []networkingv1.IngressTLS) {
