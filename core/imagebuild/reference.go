@@ -10,10 +10,13 @@ import (
 
 	"github.com/distribution/reference"
 	"github.com/opencontainers/go-digest"
+
+	"shoal/api/imagespec"
 )
 
 var (
-	fromFlag = regexp.MustCompile(`^--(?:mount=(?:\S*,)?)?from=([^,]+)`)
+	fromFlag   = regexp.MustCompile(`^--(?:mount=(?:\S*,)?)?from=([^,]+)`)
+	syntaxLine = regexp.MustCompile(`(?im)^\W*syntax\s*=\s*(\S+)`)
 	// expression is what may follow the $ of a variable: its name, and an operator with a literal.
 	expression = regexp.MustCompile(`^(\w+)(?:(:?[-+])([^$]*))?$`)
 )
@@ -35,6 +38,7 @@ type referenceReader struct {
 	found []imageReference
 	// hasUnknown means that the name of an image may be missing from found, because only the builder can expand it.
 	hasUnknown bool
+	registries []string // of all images, also pinned ones
 }
 
 // BaseTags returns the images that a Dockerfile names by their tags, as NAME:TAG.
@@ -48,6 +52,20 @@ func BaseTags(dockerfile []byte, arguments map[string]*string) (tags []string) {
 
 // referencesOf returns the images that a Dockerfile does not pin. predefined are the variables that need no ARG.
 func referencesOf(dockerfile string, arguments map[string]*string, predefined map[string]string) (_ []imageReference, hasUnknown bool) {
+	r := readReferences(dockerfile, arguments, predefined)
+	return r.found, r.hasUnknown
+}
+
+// Registries returns those from which a Dockerfile takes images, with repeats.
+func Registries(dockerfile []byte, arguments map[string]*string) []string {
+	registries := readReferences(string(dockerfile), arguments, nil).registries
+	if match := syntaxLine.FindSubmatch(dockerfile); match != nil {
+		registries = append(registries, imagespec.RegistryOf(string(match[1])))
+	}
+	return registries
+}
+
+func readReferences(dockerfile string, arguments map[string]*string, predefined map[string]string) referenceReader {
 	r := referenceReader{arguments: arguments, variables: map[string]string{}}
 	maps.Copy(r.variables, predefined)
 	var sources []word
@@ -68,7 +86,7 @@ func referencesOf(dockerfile string, arguments map[string]*string, predefined ma
 		}
 	}
 	slices.SortFunc(r.found, func(a, b imageReference) int { return a.offset - b.offset })
-	return r.found, r.hasUnknown
+	return r
 }
 
 func sourcesOf(flags []word) (sources []word) {
@@ -111,6 +129,8 @@ func (r *referenceReader) add(ref imageReference) {
 	if name == "scratch" || slices.Contains(r.stages, strings.ToLower(name)) {
 		return
 	}
+	// The registry is known even if the rest of the name is not.
+	r.registries = append(r.registries, imagespec.RegistryOf(name[:strings.Index(name, "/")+1]+"image"))
 	named, err := reference.ParseNormalizedNamed(name)
 	if err != nil {
 		r.hasUnknown = true

@@ -3,6 +3,7 @@
 package image
 
 import (
+	"encoding/base64"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -39,6 +40,7 @@ func clusterLogin(t *testing.T, s *harness.RegistrySite) {
 	admin.Expect(t, "TAG=1 shoal deploy --dry-run other", 0, "could not be accessed")
 	admin.Expect(t, "TAG=1 shoal deploy team-a && TAG=2 shoal deploy team-a", 0)
 	onOneDigest(t, s, "team-a_web", "login-2")
+	buildWithStaleLogins(t, s)
 
 	harness.Must(t, s.Registry.SetPassword(harness.RegUser, harness.RegHash))
 	defer func() { harness.Must(t, s.Registry.SetPassword(harness.RegUser, harness.RegNewHash)) }()
@@ -61,6 +63,17 @@ echo '{"Username": "%s", "Secret": "%s"}'`, harness.RegUser, harness.RegPassword
 		t.Errorf("containers were %v, are %v, %v", before, after, err)
 	}
 	moveAndRollBack(t, s, admin)
+}
+
+// buildWithStaleLogins needs a login of the cluster for the stack team-b.
+func buildWithStaleLogins(t *testing.T, s *harness.RegistrySite) {
+	user := harness.User{Host: s.Host(1), Dir: t.TempDir()}
+	user.Expect(t, fmt.Sprintf(`printf 'FROM %s:login-1\nLABEL built=here\n' >Dockerfile; `, s.Repo)+writeIdleCompose, 0)
+	defer user.Expect(t, "shoal stack rm team-b", 0)
+	const deploy = "echo '%s' >config.json; export DOCKER_CONFIG=$PWD; shoal deploy --pull team-b"
+	stale := base64.StdEncoding.EncodeToString([]byte(harness.RegUser + ":" + harness.RegWrongPassword))
+	user.Expect(t, fmt.Sprintf(deploy, fmt.Sprintf(`{"auths": {%q: {"auth": %q}}}`, s.Registry.Addr, stale)), 0)
+	user.Expect(t, fmt.Sprintf(deploy, `{"credsStore": "absent"}`), 0, "continuing without a login")
 }
 
 // moveAndRollBack has a node without the images pull both with the newest password.

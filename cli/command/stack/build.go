@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/cli/cli/config"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
@@ -25,6 +24,7 @@ import (
 	"shoal/cli/load/compose"
 	"shoal/cli/progress"
 	"shoal/cli/workflow/prepare"
+	"shoal/core/imagebuild"
 )
 
 // provideImages sets the images of the services that have a build section, and returns the
@@ -54,7 +54,7 @@ func provideImages(
 	if err := chooseBases(ctx, api, p, d.images.pull, s.PullOnly); err != nil {
 		return nil, err
 	}
-	isInCluster, err := buildsInCluster(ctx, api, b, p.Name, rights)
+	isInCluster, err := buildsInCluster(ctx, api, p, rights)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +122,7 @@ func chooseBases(ctx context.Context, api *client.Client, p *compose.Project, pu
 
 // buildsInCluster reports whether the managers choose the node that builds. Otherwise the caller uses an engine directly,
 // with which BuildKit transfers only the files that have changed.
-func buildsInCluster(ctx context.Context, api *client.Client, b build.Builder, stack string, rights access.Rights) (bool, error) {
+func buildsInCluster(ctx context.Context, api *client.Client, p *compose.Project, rights access.Rights) (bool, error) {
 	hasEngine := rights.Has(access.Engine)
 	if !hasEngine && slices.Contains(rights.Grants, access.Build) {
 		return true, nil
@@ -139,29 +139,18 @@ func buildsInCluster(ctx context.Context, api *client.Client, b build.Builder, s
 		return false, err
 	}
 	return slices.ContainsFunc(logins, func(login imagespec.Login) bool {
-		own := b.Credentials[imagespec.ServerAddress(login.Registry)]
-		return login.Covers(stack) && own == registry.AuthConfig{}
+		mayNeedLogin := func(i build.Image) bool {
+			return imagebuild.IsRemote(i.Context) || slices.Contains(i.Registries(), login.Registry)
+		}
+		return login.Covers(p.Name) && slices.ContainsFunc(p.Builds, mayNeedLogin)
 	}), nil
 }
 
 // newBuilder returns a builder for the engine of the connected node.
 func newBuilder(s *command.Shell, api *client.Client) (build.Builder, error) {
-	stored, err := config.LoadDefaultConfigFile(s.Err).GetAllCredentials()
-	if err != nil {
-		return build.Builder{}, fmt.Errorf("read the credentials for registries: %w", err)
-	}
-	credentials := map[string]registry.AuthConfig{}
-	for host, c := range stored {
-		if !strings.Contains(host, command.LoginDomain) { // no engine gets the cluster's token
-			credentials[host] = registry.AuthConfig(c)
-		}
-	}
-	b := build.Builder{Client: api.Client, Credentials: credentials, Progress: s.Err, PushAuth: func(image string) (string, error) {
-		found, err := s.Credentials(image)
-		if err != nil {
-			return "", err
-		}
-		return registry.EncodeAuthConfig(found)
+	login := storedLogins(s)
+	b := build.Builder{Client: api.Client, Login: login, Progress: s.Err, PushAuth: func(image string) (string, error) {
+		return registry.EncodeAuthConfig(login(imagespec.RegistryOf(image)))
 	}}
 	if value := s.Getenv("DOCKER_BUILDKIT"); value != "" {
 		enabled, err := strconv.ParseBool(value)
@@ -206,4 +195,20 @@ func buildAndUpload(ctx context.Context, s *command.Shell, api *client.Client, b
 		return image, err
 	}
 	return b.Run(ctx, p.Builds, &p.Spec)
+}
+
+// storedLogins returns what "docker login" has stored for a registry. Like Docker, it continues without a
+// login if the credential program fails, because the images may be public.
+func storedLogins(s *command.Shell) func(name string) registry.AuthConfig {
+	var warning sync.Once
+	return func(name string) registry.AuthConfig {
+		if strings.Contains(name, command.LoginDomain) { // no engine gets the cluster's token
+			return registry.AuthConfig{}
+		}
+		found, err := s.Credentials(name + "/image")
+		if err != nil {
+			warning.Do(func() { s.Warn([]string{fmt.Sprintf("WARNING: continuing without a login: %v", err)}) })
+		}
+		return found
+	}
 }

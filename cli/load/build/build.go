@@ -63,8 +63,8 @@ type Image struct {
 // the cluster, from which other nodes fetch them.
 type Builder struct {
 	Client *client.Client // required
-	// Credentials are those for all registries, by host, for base images.
-	Credentials map[string]registry.AuthConfig
+	// Login returns the user's credentials for the registry of a base image. It may be nil.
+	Login func(registry string) registry.AuthConfig
 	// PushAuth returns the X-Registry-Auth value for the registry of an image.
 	PushAuth func(image string) (string, error) // required
 	Progress io.Writer                          // required
@@ -152,7 +152,7 @@ func namesOf(group []Image) (names []string) {
 // optionsOf returns the options that build one image with all names of a group.
 func (b Builder) optionsOf(group []Image) imagespec.BuildOptions {
 	options := group[0].Options()
-	options.Credentials = b.Credentials
+	options.Credentials = b.credentialsFor(group[0])
 	options.BuildKit = b.BuildKit
 	for _, i := range group[1:] {
 		options.Tags = append(options.Tags, i.Options().Tags...)

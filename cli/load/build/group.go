@@ -73,7 +73,7 @@ func basesFirst(images []Image) (sorted []Image) {
 		}
 		isVisited[n] = true
 		image := images[n]
-		for _, tagged := range image.baseTags() {
+		for _, tagged := range imagebuild.BaseTags(image.dockerfile(), image.Args) {
 			base := slices.IndexFunc(images, func(other Image) bool { return other.Name != image.Name && other.hasTag(tagged) })
 			if base >= 0 {
 				visit(base)
@@ -88,14 +88,14 @@ func basesFirst(images []Image) (sorted []Image) {
 	return sorted
 }
 
-// baseTags returns none for a remote context, or for files that the build will report as unreadable.
-func (i Image) baseTags() []string {
+// dockerfile is empty for a remote context, or for files that the build will report as unreadable.
+func (i Image) dockerfile() []byte {
 	files, err := i.open()
 	if err != nil || files == nil {
 		return nil
 	}
 	dockerfile, _, _ := files.Dockerfile()
-	return imagebuild.BaseTags(dockerfile, i.Args)
+	return dockerfile
 }
 
 func (i Image) hasTag(tagged string) bool {
