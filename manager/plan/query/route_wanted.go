@@ -22,7 +22,7 @@ func WantedRoutes(v *state.View, s *state.Service) (routes []ingress.Route, skip
 		merged, invalid := withShared(r, shared)
 		switch {
 		case invalid == nil:
-			routes[i] = merged
+			routes[i] = merged.WithDefaultAccess()
 			continue
 		case r.Optional:
 			skipped = append(skipped, fmt.Sprintf("route %s responds with 403: %v", r.Match(), invalid))
