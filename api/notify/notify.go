@@ -43,7 +43,7 @@ const (
 	WaitOverdue       Kind = "wait.overdue"
 	OutOfMemory       Kind = "service.out_of_memory"
 	RouteDegraded     Kind = "route.degraded"
-	RouteUnprotected  Kind = "route.unprotected"
+	PortExposed       Kind = "port.exposed"
 	TwoWriters        Kind = "volume.two_writers"
 	VolumeSplit       Kind = "volume.split"
 	AccessUnconfirmed Kind = "access.unconfirmed"

@@ -30,7 +30,7 @@ const (
 // homes lists the labels that users can set, without their prefix.
 func homes() map[string]Place {
 	return map[string]Place{
-		"route": Service, "autoscale": Service, "schedule": Service, "canary": Service, "blue-green": Service,
+		"route": Service, "autoscale": Service, "schedule": Service, "canary": Service, "blue-green": Service, "public-ports": Service,
 		"docker-socket": Container, "logs.keep": Container, "volume.on-node-loss": Volume, "volume.shareable": Volume, "volume.backup": Volume,
 		"volume.deploy-snapshot": Volume, "backup": Claim, "snapshots": Claim, "standby": Claim, "failover": Claim, "quiesce": Claim,
 	}

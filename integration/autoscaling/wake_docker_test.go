@@ -195,7 +195,7 @@ func TestWakeRedis(t *testing.T) {
 	t.Parallel()
 	s := harness.FormSite(t, 2, 1)
 	harness.Available(t, s.LoadDebianImages(t.Context(), debian.Redis()))
-	harness.Shoal(t, s.Host(1), strings.Fields("service create --no-resolve-image --name redis -p 6379:6379 "+harness.Sleepy+
+	harness.Shoal(t, s.Host(1), strings.Fields("service create --no-resolve-image --name redis -p 0.0.0.0:6379:6379 "+harness.Sleepy+
 		"lab/redis:debian redis-server --protected-mode no --dir /data")...)
 	for _, h := range s.Hosts() {
 		s.AwaitSleep(t, "redis")

@@ -21,7 +21,6 @@ const noticedCompose = `services:
     deploy: {mode: replicated-job, x-schedule: "0 2 * * *"}
   db:
     image: web:${SHOP_DB:-1}
-    ports: ["15432:5432"]
 `
 
 func TestDeploySaysWhatMattersOnce(t *testing.T) {
@@ -36,13 +35,13 @@ func TestDeploySaysWhatMattersOnce(t *testing.T) {
 		counts           map[string]int
 	}{
 		{"SHOP_PASSWORD=first", "-d", map[string]int{
-			"Using " + file + ", " + dotEnv + "\n": 1, "port 5432 opens PostgreSQL to the internet": 1, "Restarting": 0,
+			"Using " + file + ", " + dotEnv + "\n": 1, "Restarting": 0,
 		}},
 		{"SHOP_PASSWORD=hunter2", "-d", map[string]int{
 			"Restarting shop_web, shop_worker: changed variable SHOP_PASSWORD\n": 1, "Restarting": 1, "hunter2": 0,
 		}},
 		{"SHOP_PASSWORD=hunter2\nSHOP_DB=2", "-d", map[string]int{
-			"Restarting shop_db: image web:2\nRestarting shop_worker: depends on shop_db with restart: true\n": 1, "internet": 0,
+			"Restarting shop_db: image web:2\nRestarting shop_worker: depends on shop_db with restart: true\n": 1,
 		}},
 		{"SHOP_PASSWORD=third", "-dq", map[string]int{"Updating service shop_web\n": 1, "Using": 0, "Restarting": 0}},
 	} {

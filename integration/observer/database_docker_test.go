@@ -39,7 +39,7 @@ exec $as_nobody /bin/postgres -- -h '*' -k /tmp -c max_wal_size=4MB -c min_wal_s
 const databaseChart = `
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: db}
+metadata: {name: db, annotations: {shoal.public-ports: "5432"}}
 spec:
   serviceName: db
   selector: {matchLabels: {app: db}}

@@ -42,7 +42,7 @@ services:
         fi
         exec postgres -h '*' -k /tmp
     stop_signal: SIGINT
-    ports: ["%d:5432"]
+    ports: ["0.0.0.0:%d:5432"]
     volumes: ["data:/data"]
     deploy: {placement: {constraints: [node.hostname != h1]}}
 volumes:

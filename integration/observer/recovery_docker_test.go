@@ -226,7 +226,7 @@ func TestSingleDatabaseGrows(t *testing.T) {
 	r.shoal(t, "volume", "class", "create", "--driver", "shared", "--path", share, "nas")
 	r.shoal(t, "volume", "create", "--class", "nas", "--access", "many", "--owner", "5432:5432", "archive")
 	r.archive = []string{"--set", "archive.volume=archive,archive.passwordSecretName=password"}
-	r.install(t, "db", "--set", fmt.Sprint("replicas=1,proxy.port=", databasePort))
+	r.install(t, "db", "--set", fmt.Sprint("replicas=1,proxy.port=0.0.0.0:", databasePort))
 	r.startWriters(t)
 	r.awaitBaseBackup(t, 1)
 	harness.OnHost(t, r.Host(1), "echo rotated | %s -H unix://%s secret set db_postgres-ha-superuser-password -", harness.ShoalBin(t), r.Host(1).ShoalSocket())

@@ -64,7 +64,7 @@ func prepareReplicated(t testing.TB, hosts int, b *bucket) *replicated {
 func newReplicated(t testing.TB, b *bucket) *replicated {
 	t.Helper()
 	r := prepareReplicated(t, hostCount, b)
-	r.install(t, "db", "--set", fmt.Sprint("proxy.port=", databasePort), "--set", "backup.repository=offsite,parameters.wal_level=logical,slots={kept}")
+	r.install(t, "db", "--set", fmt.Sprint("proxy.port=0.0.0.0:", databasePort), "--set", "backup.repository=offsite,parameters.wal_level=logical,slots={kept}")
 	r.startWriters(t)
 	r.awaitBaseBackup(t, 1)
 	return r

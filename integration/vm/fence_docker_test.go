@@ -93,7 +93,7 @@ func startDatabaseOnNFS(t *testing.T, server, client *cluster) {
 		"--constraint node.role==worker --fence run:power nas", server.guest.Addr)
 	server.shoal(t, "volume create --class nas --access single-writer --failover-after 60s db")
 	server.shoal(t, "node update --availability pause %s", server.guest.Name)
-	server.shoal(t, "service create --detach --no-resolve-image --name db --publish mode=host,published=6379,target=6379 "+
+	server.shoal(t, "service create --detach --no-resolve-image --name db --publish host_ip=0.0.0.0,mode=host,published=6379,target=6379 "+
 		"--mount source=db,target=/data %s redis-server --dir /data --appendonly yes --appendfsync always --protected-mode no", redisImage)
 	await(t, "the database", func() error { return contains("PONG")(exec(t, client.guest, "db", "redis-cli", "ping")) })
 	harness.Must(t, contains(" /data nfs4 ")(exec(t, client.guest, "db", "cat", "/proc/mounts")))

@@ -20,7 +20,7 @@ func powerCut(t *testing.T, c *cluster) {
 	c.makeGuestTheManager(t)
 	c.shoal(t, "volume class create --driver xfs sized")
 	c.shoal(t, "volume create --class sized --size 320M db")
-	c.create(t, "db", "-p 6379:6379 --mount source=db,target=/data "+redisImage+
+	c.create(t, "db", "-p 0.0.0.0:6379:6379 --mount source=db,target=/data "+redisImage+
 		" redis-server --dir /data --appendonly yes --appendfsync always --protected-mode no")
 	c.awaitContainer(t, "db")
 	// The large file makes a partial copy easy to catch, and to tell from a whole one.

@@ -44,7 +44,7 @@ func updateTimes(b *testing.B, d *database, class string, scale int) harness.Fig
 	manager := d.Host(1)
 	harness.Shoal(b, manager, "volume", "create", "--class", class, "--size", "5G", class)
 	harness.Shoal(b, manager, "service", "create", "--no-resolve-image", "--name", class, "--user", "nobody", "--stop-signal", "INT",
-		"--mount", "src="+class+",dst=/data", "--publish", "5432:5432", dbImage, "sh", "-ec",
+		"--mount", "src="+class+",dst=/data", "--publish", "0.0.0.0:5432:5432", dbImage, "sh", "-ec",
 		"test -d /data/pg || { initdb -U postgres /data/pg; echo 'host all all all trust' >>/data/pg/pg_hba.conf; }; "+
 			"exec postgres -D /data/pg -h '*' -k /tmp -c max_wal_size=256MB")
 	docker := func(h *lab.Host, args ...string) {

@@ -40,7 +40,7 @@ func standbyStalls(b *testing.B, d *database, class, size string, scale int) (st
 	name := fmt.Sprint(class, scale)
 	harness.Shoal(b, manager, "volume", "create", "--class", class, "--size", size, "--access", "single-writer", name)
 	harness.Shoal(b, manager, "service", "create", "--no-resolve-image", "--name", name, "--user", "nobody", "--stop-signal", "KILL",
-		"--constraint", "node.hostname!=h1", "--mount", "src="+name+",dst=/data", "--publish", "5432:5432", dbImage, "sh", "-ec",
+		"--constraint", "node.hostname!=h1", "--mount", "src="+name+",dst=/data", "--publish", "0.0.0.0:5432:5432", dbImage, "sh", "-ec",
 		"initdb -U postgres /data/pg; echo 'host all all all trust' >>/data/pg/pg_hba.conf; "+
 			"exec postgres -D /data/pg -h '*' -k /tmp -c checkpoint_timeout=30s")
 	client := func(script string) string {

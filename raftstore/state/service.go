@@ -82,7 +82,7 @@ type Service struct {
 	Trial *UpdateTrial `json:",omitempty"`
 	// DefaultFailureAction was set by 1.2.0 if no user had chosen the pause in Spec.UpdateConfig. Only the migration reads it.
 	DefaultFailureAction bool `json:",omitempty"`
-	// LostProtections are the logins and allow lists that automatic rollbacks have removed.
+	// LostProtections were set by 1.2.0, and have no effect.
 	LostProtections []LostProtection `json:",omitempty"`
 	// Supersedes was set by 1.2.0 for a renamed service, and has no effect.
 	Supersedes string `json:",omitempty"`
@@ -98,13 +98,11 @@ type Service struct {
 	Leaving bool `json:",omitempty" level:"6"`
 }
 
-// LostProtection says that a rollback has let more clients through. It names routes by their Match.
+// LostProtection is the record of 1.2.0 for a rollback that has let more clients through.
 type LostProtection struct {
-	// The requests for Changed now take the route Open.
 	Changed, Open string
 	Message       string
-	// Accepted means that the stack's last deploy has left the route open too. Its failure revokes that.
-	Accepted bool `json:",omitempty"`
+	Accepted      bool `json:",omitempty"`
 }
 
 // OneOff names the replica whose volumes a one-off task uses.

@@ -103,6 +103,9 @@ func (s *serviceFlags) applyEndpoint(spec *swarm.ServiceSpec) error {
 	}
 	set(s, "endpoint-mode", &e.Mode, swarm.ResolutionMode(s.endpointMode))
 	e.Ports = mergePorts(e.Ports, s.ports.Value(), s.portsRemoved.Value())
+	if err := s.acceptPublicPorts(spec, e.Ports); err != nil {
+		return err
+	}
 	seen := map[string]bool{}
 	for _, p := range e.Ports {
 		if e.Mode == swarm.ResolutionModeDNSRR && p.PublishMode != swarm.PortConfigPublishModeHost {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -14,12 +15,14 @@ import (
 
 	"shoal/api/client"
 	"shoal/api/runspec"
+	"shoal/core/publicport"
 )
 
 // portsValue is Docker's --publish with a host address: IP:PUBLISHED:TARGET or host_ip=IP.
 type portsValue struct {
 	swarmopts.PortOpt // on all addresses
 	bound             []runspec.Port
+	public            []swarm.PortConfig // those of PortOpt for which 0.0.0.0 was written
 }
 
 // Set implements value.
@@ -33,7 +36,10 @@ func (v *portsValue) Set(text string) error {
 	case err != nil:
 		return fmt.Errorf("invalid host address %q: use an IP address, such as 127.0.0.1 or [::1]", host)
 	case addr.IsUnspecified():
-		return v.PortOpt.Set(rest)
+		earlier := len(v.Value())
+		err := v.PortOpt.Set(rest)
+		v.public = append(v.public, v.Value()[earlier:]...)
+		return err
 	}
 	var parsed swarmopts.PortOpt
 	if err := parsed.Set(rest); err != nil {
@@ -64,6 +70,26 @@ func cutHost(text string) (host, rest string) {
 		return "", text
 	}
 	return strings.Join(parts[:n], ":"), strings.TrimPrefix(strings.Join(parts[n:], ":"), ":")
+}
+
+// acceptPublicPorts records in the labels which ports of databases are meant to be public, and refuses to add others.
+func (s *serviceFlags) acceptPublicPorts(spec *swarm.ServiceSpec, published []swarm.PortConfig) error {
+	labels := map[string]string{}
+	maps.Copy(labels, spec.Labels)
+	publicport.Retain(labels, published)
+	for _, p := range publicport.Unaccepted(labels, published) {
+		isSame := func(other swarm.PortConfig) bool { return other.TargetPort == p.TargetPort }
+		switch {
+		case slices.ContainsFunc(s.ports.public, isSame):
+			publicport.Accept(labels, p)
+		case slices.ContainsFunc(s.ports.Value(), isSame):
+			return fmt.Errorf("--publish: %s", publicport.Refusal(cmp.Or(spec.Name, "SERVICE"), p))
+		}
+	}
+	if !maps.Equal(labels, spec.Labels) {
+		spec.Labels = labels
+	}
+	return nil
 }
 
 // applyBoundPorts applies --publish to the ports that have an address. --publish-rm

@@ -60,6 +60,7 @@ type Options struct {
 	remembersFiles, remembersEnvFiles bool
 	outlasting                        []string // the end of Env, which is from the stack
 	profileService                    string   // see LoadProfileService
+	describesRunningStack             bool     // its ports are open already
 }
 
 // Project is what compose files say.

@@ -165,7 +165,9 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 	if labels[stackspec.ImageLabel] == "" { // a file that was written has it, if the image is pinned
 		labels[stackspec.ImageLabel] = image
 	}
-	endpoint, bound := c.endpoint(p, deploy.EndpointMode, c.ports(p, s))
+	ports := c.ports(p, s)
+	endpoint, bound := c.endpoint(p, deploy.EndpointMode, ports)
+	c.acceptPublicPorts(p, c.scope(key, ""), ports, endpoint.Ports, labels)
 	out := stackspec.Service{ServiceSpec: swarm.ServiceSpec{
 		Annotations: swarm.Annotations{Name: c.scope(key, ""), Labels: labels},
 		TaskTemplate: swarm.TaskSpec{

@@ -33,6 +33,8 @@ type input struct {
 	profiles   []string
 	// knownProfiles are those that any service has.
 	knownProfiles []string
+	// describesRunningStack accepts the ports of databases without an address, because they are open already.
+	describesRunningStack bool
 	// profileService is enabled without its profiles.
 	profileService string
 	decrypt        func([]byte) ([]byte, error) // nil without a key
@@ -56,6 +58,7 @@ func (o Options) begin() (_ *input, early []string, _ error) {
 	if o.Stored != nil {
 		in.memory.stored = *o.Stored
 	}
+	in.describesRunningStack = o.describesRunningStack
 	in.env = in.memory.startEnv(o.Env)
 	if o.Stack != "" {
 		in.env[projectName] = o.Stack

@@ -14,6 +14,7 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/core/publicport"
 )
 
 // maxPortProblems stops the checks of ports early: one mistake in a range repeats
@@ -101,6 +102,21 @@ func (c *converter) endpoint(p path, mode string, ports []types.ServicePortConfi
 		return cmp.Or(cmp.Compare(a.PublishedPort, b.PublishedPort), cmp.Compare(a.TargetPort, b.TargetPort), cmp.Compare(a.Protocol, b.Protocol), cmp.Compare(a.PublishMode, b.PublishMode))
 	})
 	return out, bound
+}
+
+// acceptPublicPorts records in labels the ports of databases that have the address 0.0.0.0, and refuses those that have none.
+func (c *converter) acceptPublicPorts(p path, service string, written []types.ServicePortConfig, published []swarm.PortConfig, labels map[string]string) {
+	for _, port := range publicport.Unaccepted(labels, published) {
+		hasAddress := func(w types.ServicePortConfig) bool {
+			return w.Target == port.TargetPort && w.HostIP != "" && !hostIP(w).IsValid()
+		}
+		switch {
+		case slices.ContainsFunc(written, hasAddress):
+			publicport.Accept(labels, port)
+		case !c.in.describesRunningStack:
+			c.failAt(p.next("ports"), strconv.FormatUint(uint64(port.TargetPort), 10), "%s", publicport.Refusal(service, port))
+		}
+	}
 }
 
 // checkPorts refuses two services on one port: the second one could never start.

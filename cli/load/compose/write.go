@@ -44,7 +44,7 @@ func withoutArchives(spec stackspec.Spec) (stackspec.Spec, []string) {
 
 // compare reads the file again, and tells which services it does not bring back.
 func compare(ctx context.Context, file []byte, stack string, spec stackspec.Spec) (lost []string, err error) {
-	p, err := Load(ctx, Options{Files: []string{"-"}, Stdin: bytes.NewReader(file), Stack: stack, Dir: "/", EnvFiles: []string{}})
+	p, err := Load(ctx, Options{Files: []string{"-"}, Stdin: bytes.NewReader(file), Stack: stack, Dir: "/", EnvFiles: []string{}, describesRunningStack: true})
 	if err != nil {
 		return nil, fmt.Errorf("the stack cannot be written as a compose file: %w", err)
 	}

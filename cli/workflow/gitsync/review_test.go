@@ -224,7 +224,7 @@ func TestNoMountLosesItsFiles(t *testing.T) {
 }
 
 func TestOverrideFiles(t *testing.T) {
-	override := files{"compose.override.yaml": `services: {db: {ports: ["15432:5432"]}}`}
+	override := files{"compose.override.yaml": `services: {db: {ports: ["18080:8080"]}}`}
 	expect(t, map[string][]situation{
 		`^accepted \[compose.yaml\] \[compose.override.yaml is not read`: {{committed: override}},
 		`shoal git update -c compose.yaml -c compose.override.yaml shop`: {{committed: override, isOld: true}},

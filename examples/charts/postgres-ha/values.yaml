@@ -29,7 +29,7 @@ resources: {}
 constraints: []
 
 proxy:
-  # A port to publish on all nodes, or 0 for none.
+  # An address and a port to publish, such as 0.0.0.0:5432 for everybody or 127.0.0.1:5432, or 0 for none.
   port: 0
   # A proxy runs on each node that meets these constraints. Include the nodes of all clients.
   constraints: []

@@ -2,12 +2,10 @@ package problem
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"shoal/api"
 	"shoal/api/appspec"
-	"shoal/api/stackspec"
 	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
@@ -90,26 +88,4 @@ func regressedUpdates(f facts) (found []condition) {
 // variantOf combines a reason with the version of a service.
 func variantOf(s *state.Service, reason string) string {
 	return fmt.Sprint(reason, "/", query.Deref(s.Trial).Revision)
-}
-
-// unprotectedRoutes repeats the warning of a rollback, which nobody may have read.
-func unprotectedRoutes(f facts) (found []condition) {
-	for s := range f.view.Services() {
-		var messages []string
-		for _, loss := range s.LostProtections {
-			phase := query.Deref(f.view.Stack(stackOf(s))).Phase
-			awaitsSuccess := phase == stackspec.Deploying || phase == stackspec.Failed
-			if !loss.Accepted || awaitsSuccess {
-				messages = append(messages, loss.Message)
-			}
-		}
-		if len(messages) > 0 && !s.Stopped {
-			found = append(found, condition{
-				key: "unprotected/" + s.ID, object: serviceObject(s), stack: stackOf(s),
-				summary: "a rollback has removed the protection of a route of service " + s.Spec.Name,
-				cause:   strings.Join(messages, "; "), fix: "deploy the protection again with a version that works",
-			})
-		}
-	}
-	return found
 }

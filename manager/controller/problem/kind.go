@@ -60,7 +60,7 @@ func clusterKinds() []kind {
 		{name: notify.RouteFailing, find: failingRoutes, severity: critical, state: "route failing", check: "routes"},
 		{name: notify.RouteFailing, find: refusedRoutes, severity: warning, state: "route refused", check: "routes"},
 		{name: notify.RouteDegraded, find: degradedRoutes, severity: warning, state: "more errors", check: "routes"},
-		{name: notify.RouteUnprotected, find: unprotectedRoutes, severity: critical, state: "protection removed", check: "routes"},
+		{name: notify.PortExposed, find: exposedDatabases, severity: warning, state: "public database", check: "services"},
 		{name: notify.CertificateExpiring, find: badCertificates, severity: warning, state: "certificate", check: "routes"},
 		{name: notify.CertificateExpiring, find: overdueNodeCertificates, severity: warning, state: "certificate"},
 		{name: notify.TwoWriters, find: secondWriters, severity: critical, state: "two writers", check: "volumes"},

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
 	"shoal/api/failure"
 	"shoal/api/notify"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
+	"shoal/core/publicport"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -37,10 +39,12 @@ func updateScenarios() []scenario {
 		},
 		repair: func(c *cluster) { c.Apply(state.Delete(state.KindStack, "shop")) },
 	}, {
-		name: "lost login", kind: notify.RouteUnprotected, check: "routes", audience: "shop", needsLevel4: true, repair: resetWeb,
-		raise: func(c *cluster) {
+		name: "public database", kind: notify.PortExposed, check: "services", audience: "shop", needsLevel4: true,
+		raise: func(c *cluster) { c.putWeb(1, publishDatabase) },
+		repair: func(c *cluster) {
 			c.putWeb(1, func(s *state.Service) {
-				s.LostProtections = []state.LostProtection{{Message: "the rollback removes the authentication"}}
+				publishDatabase(s)
+				s.Spec.Labels[publicport.Label] = "5432"
 			})
 		},
 	}, {
@@ -172,4 +176,8 @@ func checkQuietRollback(t *testing.T, lastRequests func(*cluster)) {
 		c.pass(15 * time.Minute)
 		c.wantStatuses(notify.RouteFailing, notify.Firing, notify.Resolved)
 	})
+}
+
+func publishDatabase(s *state.Service) {
+	s.Spec.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 5432, PublishedPort: 15432}}}
 }

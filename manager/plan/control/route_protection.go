@@ -13,9 +13,15 @@ import (
 	"shoal/raftstore/state"
 )
 
+// protectionLoss says that a rollback lets more clients through: the requests for changed go from one route to another.
+type protectionLoss struct {
+	changed  ingress.Route
+	from, to *serviceRoute
+}
+
 // lostProtections looks up a request for each route that the rollback of s removes or restores, as a proxy
 // would before and after it, and reports where more clients get through.
-func lostProtections(before, after *state.View, s *state.Service) (losses []state.LostProtection) {
+func lostProtections(before, after *state.View, s *state.Service) (losses []protectionLoss) {
 	old := query.Deref(before.Service(s.ID))
 	removed := withoutRoutes(old.ActiveRoutes, s.ActiveRoutes)
 	restored := withoutRoutes(s.ActiveRoutes, old.ActiveRoutes)
@@ -25,43 +31,24 @@ func lostProtections(before, after *state.View, s *state.Service) (losses []stat
 	for _, changed := range slices.Concat(removed, restored) {
 		from := routeFor(before, &old, changed)
 		to := routeFor(after, s, changed)
-		if !isInStack(from) || !isInStack(to) {
+		if changed.Preview || !isInStack(from) || !isInStack(to) { // a preview follows the route that it is derived from
 			continue
 		}
-		if lost := describeLosses(from.route, to.route); len(lost) > 0 {
-			message := fmt.Sprintf("service %s: the rollback %s of route %s: if that is not intended, protect the route again",
-				to.service.Spec.Name, strings.Join(lost, " and "), changed.Match())
-			losses = append(losses, state.LostProtection{Changed: changed.Match(), Open: to.route.Match(), Message: message})
+		if len(describeLosses(from.route, to.route)) > 0 {
+			losses = append(losses, protectionLoss{changed: changed, from: from, to: to})
 		}
 	}
-	return distinctLosses(losses)
+	return losses
 }
 
-// RecordLostProtections adds what an automatic rollback removes to s, a copy of its result.
-func RecordLostProtections(before, after *state.View, s *state.Service) {
-	s.LostProtections = distinctLosses(slices.Concat(lostProtections(before, after, s), s.LostProtections))
-}
-
-func distinctLosses(losses []state.LostProtection) []state.LostProtection {
-	slices.SortStableFunc(losses, func(a, b state.LostProtection) int { return strings.Compare(a.Message, b.Message) })
-	return slices.CompactFunc(losses, func(a, b state.LostProtection) bool { return a.Message == b.Message })
-}
-
-// remainingLosses returns those of old whose routes s, its next version, neither restricts nor removes.
-func remainingLosses(old, s *state.Service) (remaining []state.LostProtection) {
-	for _, loss := range old.LostProtections {
-		isOpen := func(r ingress.Route) bool { return r.Match() == loss.Open }
-		protects := func(r ingress.Route) bool {
-			isAsOpen := func(was ingress.Route) bool { return was.Match() == r.Match() && len(describeLosses(&r, &was)) == 0 }
-			isAffected := isOpen(r) || r.Match() == loss.Changed
-			return isAffected && r.Restricts() && !slices.ContainsFunc(old.ActiveRoutes, isAsOpen)
-		}
-		isRemoved := slices.ContainsFunc(old.ActiveRoutes, isOpen) && !slices.ContainsFunc(s.ActiveRoutes, isOpen)
-		if !isRemoved && !slices.ContainsFunc(withoutRoutes(s.ActiveRoutes, old.ActiveRoutes), protects) {
-			remaining = append(remaining, loss)
-		}
+// protectionWarnings names the protections that the rollback of s removes.
+func protectionWarnings(before, after *state.View, s *state.Service) (warnings []string) {
+	for _, loss := range lostProtections(before, after, s) {
+		warnings = append(warnings, fmt.Sprintf("service %s: the rollback %s of route %s: if that is not intended, protect the route again",
+			loss.to.service.Spec.Name, strings.Join(describeLosses(loss.from.route, loss.to.route), " and "), loss.changed.Match()))
 	}
-	return remaining
+	slices.Sort(warnings)
+	return slices.Compact(warnings)
 }
 
 // describeLosses says how a route admits more clients than the one that it replaces.
@@ -69,25 +56,42 @@ func describeLosses(from, to *ingress.Route) (lost []string) {
 	if reachesTasks := to.Port != 0; !reachesTasks {
 		return nil
 	}
-	isClientError := from.Respond/100 == 4
-	if isClientError && !from.IsRefusal() {
+	if refusesClients(from) {
 		lost = append(lost, fmt.Sprintf("removes the %d response", from.Respond))
 	}
 	if from.Authenticates() && !to.Authenticates() {
 		lost = append(lost, "removes the authentication")
 	}
+	if restoresPasswords(from, to) {
+		lost = append(lost, "restores earlier passwords")
+	}
+	switch {
+	case !widensAllowList(from, to):
+	case len(to.Allow) == 0:
+		lost = append(lost, "removes the allow list")
+	default:
+		lost = append(lost, "widens the allow list")
+	}
+	return lost
+}
+
+// refusesClients is false for a route that stands in for one that could not be activated.
+func refusesClients(r *ingress.Route) bool { return r.Respond/100 == 4 && !r.IsRefusal() }
+
+func widensAllowList(from, to *ingress.Route) bool {
 	isNew := func(subnet netip.Prefix) bool {
 		covers := func(old netip.Prefix) bool { return old.Bits() <= subnet.Bits() && old.Contains(subnet.Addr()) }
 		return !slices.ContainsFunc(from.Allow, covers)
 	}
-	switch {
-	case len(from.Allow) == 0:
-	case len(to.Allow) == 0:
-		lost = append(lost, "removes the allow list")
-	case slices.ContainsFunc(to.Allow, isNew):
-		lost = append(lost, "widens the allow list")
-	}
-	return lost
+	return len(from.Allow) > 0 && (len(to.Allow) == 0 || slices.ContainsFunc(to.Allow, isNew))
+}
+
+// restoresPasswords reports whether both routes ask for a password, and to may accept one that from refuses.
+func restoresPasswords(from, to *ingress.Route) bool {
+	asksForPassword := from.BasicAuth != "" || len(from.Users) > 0
+	hasOtherSecret := to.BasicAuth != "" && to.BasicAuth != from.BasicAuth
+	isRemoved := func(user string) bool { return !slices.Contains(from.Users, user) }
+	return asksForPassword && (hasOtherSecret || slices.ContainsFunc(to.Users, isRemoved))
 }
 
 type serviceRoute struct {

@@ -94,9 +94,6 @@ func (p *Proposal) revise(v *state.View, old *state.Service) []state.Change {
 	same := identical(old, s) && state.SameJSON(v.RunOf(old), run) && v.Revision(s.ID, s.Revision) != nil
 	same = same && !p.revisesRoutes(v, old)
 	hasOtherRoutes := !state.SameJSON(s.ActiveRoutes, old.ActiveRoutes)
-	if hasOtherRoutes && !p.Automatic {
-		s.LostProtections = remainingLosses(old, s)
-	}
 	if same && (!state.SameJSON(s.Settings(), old.Settings()) || hasOtherRoutes) {
 		kept := *s // settings alone are no update: what is under way, or can be rolled back, stays so
 		kept.Service = old.Service

@@ -33,6 +33,7 @@ func undoUpdate(base, v *state.View, s state.Service) []state.Change {
 	failed := new(s)
 	revision := v.UndoUpdate(&s)
 	warnings := DropTakenPorts(v, &s)
+	warnings = append(warnings, guardService(base, v, &s)...)
 	revision.Spec = s.Spec
 	proposal := Proposal{Service: s, Run: revision.Run, Known: &revision.Spec, Restored: true, Automatic: true}
 	a := &admission{Proposal: proposal, view: v, old: failed}
@@ -47,7 +48,6 @@ func undoUpdate(base, v *state.View, s state.Service) []state.Change {
 	status := *s.UpdateStatus
 	status.Message = update.WithWarnings(status.Message, append(warnings, RollbackWarnings(base, v, &s)...))
 	s.UpdateStatus = &status
-	RecordLostProtections(base, v, &s)
 	history := recordRoutes(v, failed, &s, revision.Run)
 	changes := append([]state.Change{state.Put(&s), state.Put(revision)}, history...)
 	if err := a.checkDriver(changes); errdefs.IsConflict(err) {
@@ -107,8 +107,5 @@ func RollbackWarnings(before, v *state.View, s *state.Service) (warnings []strin
 	if err := CheckAuthServices(v, s, s.ActiveRoutes); err != nil {
 		warnings = append(warnings, fmt.Sprintf("service %s responds with 503: %v", s.Spec.Name, err))
 	}
-	for _, loss := range lostProtections(before, v, s) {
-		warnings = append(warnings, loss.Message)
-	}
-	return warnings
+	return append(warnings, protectionWarnings(before, v, s)...)
 }

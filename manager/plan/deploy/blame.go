@@ -7,7 +7,6 @@ import (
 
 	"shoal/api"
 	"shoal/api/stackspec"
-	"shoal/manager/plan/control"
 	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
@@ -72,38 +71,4 @@ func (p *StackPlan) closeVerdicts() {
 			p.Changes = append(p.Changes, p.base.FailVerdict(old, reason, progress.Message, p.now)...)
 		}
 	}
-}
-
-// markServices records what the specs of the services do not say, such as the hazards that stay a problem until another deploy.
-func (p *StackPlan) markServices() error {
-	phase := query.Deref(p.base.Stack(p.stack)).Phase
-	lastHasSucceeded := phase != stackspec.Deploying && phase != stackspec.Failed
-	isConfirmed := func(loss state.LostProtection) bool { return loss.Accepted && lastHasSucceeded }
-	for _, s := range slices.Collect(p.view().ServicesOfStack(p.stack)) {
-		next := *s
-		wanted := p.definition(s)
-		switch {
-		case p.automatic:
-			next.LostProtections = withAcceptance(s.LostProtections, false)
-			control.RecordLostProtections(p.base, p.view(), &next)
-		case wanted != nil && !p.isRollback():
-			open := slices.DeleteFunc(slices.Clone(s.LostProtections), isConfirmed)
-			next.LostProtections = withAcceptance(open, true)
-		}
-		if slices.Equal(next.LostProtections, s.LostProtections) {
-			continue
-		}
-		if err := p.put(state.Put(&next)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func withAcceptance(losses []state.LostProtection, isAccepted bool) (marked []state.LostProtection) {
-	for _, loss := range losses {
-		loss.Accepted = isAccepted
-		marked = append(marked, loss)
-	}
-	return marked
 }

@@ -84,7 +84,7 @@ func (p *StackPlan) planRequest(v *state.View, d *stackspec.Deploy) (*StackPlan,
 // next revision.
 func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error) {
 	old := v.Stack(p.stack)
-	if err := p.planNumbered(v, next.Restore); err != nil {
+	if err := p.planGuarded(v, next.Restore); err != nil {
 		return nil, err
 	}
 	if p.back == nil {

@@ -65,8 +65,8 @@ type StackPlan struct {
 	// Restore is set for a rollback with data.
 	Restore *state.DataRestore
 
-	protected    []volumespec.Claim // see state.Stack
-	portWarnings []string           // of an automatic rollback
+	protected         []volumespec.Claim // see state.Stack
+	automaticWarnings []string           // where an automatic rollback differs from its revision
 }
 
 func (p *StackPlan) view() *state.View { return p.draft.View() }
@@ -191,7 +191,6 @@ func (p *StackPlan) services() error {
 			return err
 		}
 		p.Out.Actions[index].Reason = p.restartReason(n)
-		p.warnOfExposure(n)
 	}
 	p.checkAuthServices(list)
 	return nil
@@ -201,7 +200,7 @@ func (p *StackPlan) services() error {
 func (p *StackPlan) write(n *next) error {
 	if p.automatic {
 		n.to.Restored = true
-		p.portWarnings = append(p.portWarnings, control.DropTakenPorts(p.view(), &n.to.Service)...)
+		p.automaticWarnings = append(p.automaticWarnings, control.DropTakenPorts(p.view(), &n.to.Service)...)
 	}
 	if p.back != nil {
 		p.markRollback(n)

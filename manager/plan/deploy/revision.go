@@ -51,9 +51,6 @@ func (p *StackPlan) planObjects(v *state.View, restore *state.DataRestore) error
 	if err := p.planWhole(); err != nil {
 		return err
 	}
-	if err := p.markServices(); err != nil {
-		return err
-	}
 	return p.prepareData(restore)
 }
 

@@ -204,7 +204,7 @@ func (p *StackPlan) RollbackWarnings() (warnings []string) {
 			warnings = append(warnings, update.WarningsIn(old.UpdateStatus.Message)...)
 		}
 	}
-	warnings = append(warnings, p.portWarnings...)
+	warnings = append(warnings, p.automaticWarnings...)
 	slices.Sort(warnings)
 	return slices.Compact(warnings)
 }

@@ -2,6 +2,7 @@ package query
 
 import (
 	"maps"
+	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -49,6 +50,19 @@ func traefikLabels(s *state.Service) map[string]string {
 	}
 	labels := maps.Clone(containerLabels(s))
 	maps.Copy(labels, s.Spec.Labels)
+	return labels
+}
+
+// RouteLabels returns a new map with the labels from which s gets routes.
+func RouteLabels(s *state.Service) map[string]string {
+	labels := map[string]string{}
+	for key, value := range traefikLabels(s) {
+		_, isOfService := s.Spec.Labels[key]
+		isOwn := isOfService && (key == ingress.Label || strings.HasPrefix(key, ingress.Label+"."))
+		if isOwn || strings.HasPrefix(strings.ToLower(key), "traefik.") {
+			labels[key] = value
+		}
+	}
 	return labels
 }
 

@@ -1,9 +1,11 @@
 package upgradenote
 
+import "slices"
+
 // releases lists the minor releases from which a cluster upgrades node by node, and this one, oldest first.
 func releases() []release {
 	return []release{
-		{"1.2.0", 5, from120()},
+		{"1.2.0", 5, slices.Concat(from120(), accessFrom120())},
 		{"2.0.0", 6, nil},
 	}
 }
@@ -61,5 +63,21 @@ func from120() []note {
 			"`--resolve-image never`. If the engines reach registries through a proxy, set `HTTPS_PROXY` for the managers' daemons too."},
 		{fromThenOn, always, "The next deploy of a stack with `build` [uses BuildKit](builds.md), and restarts those services. The node that " +
 			"builds must be able to pull the image of a `# syntax=` line. Pass `--pull` if a registry has deleted a running image's base."},
+	}
+}
+
+// accessFrom120 has the notes on who can reach or read what.
+func accessFrom120() []note {
+	return []note{
+		{beforeUpgrade, hasReopenedRoutes, "Protect the routes of each problem `route.unprotected` again. That problem goes away, because " +
+			"automatic rollbacks now keep a route's restrictions."},
+		{fromThenOn, hasPublicDatabases, "A [database's port](networking.md#databases) without an address is the problem `port.exposed`, and " +
+			"the next deploy is refused. Remove the port, or put `127.0.0.1:` or `0.0.0.0:` before it, also in `proxy.port` of `postgres-ha`."},
+		{fromThenOn, hasPrivateNames, "After the next change of its service, a route with a [private name](ingress.md) accepts only private " +
+			"clients. Give it `allow` if others need it."},
+		{fromThenOn, always, "An Ingress whose [class](reference/manifests.md#ingress-and-httproute) is not known to be public responds with " +
+			"403 after its next deploy. Remove the class, or add `allowlist-source-range`."},
+		{fromThenOn, always, "A build from a remote context is sent only your logins for Docker Hub and for the registry of its image. For " +
+			"a base image elsewhere, run `shoal registry login`."},
 	}
 }

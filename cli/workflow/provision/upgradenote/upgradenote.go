@@ -61,8 +61,7 @@ func Print(ctx context.Context, w io.Writer, manager *client.Client, u Upgrade) 
 	features, _ := manager.Features(ctx) // without them, the nodes' versions decide
 	notes := u.notes(features)
 	if len(notes) > 0 {
-		absent := findAbsent(ctx, manager)
-		notes = slices.DeleteFunc(notes, func(n note) bool { return absent[n.when] })
+		notes = forObjects(notes, findAffected(ctx, manager))
 	}
 	if ctx.Err() != nil {
 		return
@@ -71,6 +70,20 @@ func Print(ctx context.Context, w io.Writer, manager *client.Client, u Upgrade) 
 	if isUnknown(u.Target) {
 		fmt.Fprintf(w, "\nThis client lacks the upgrade notes of %s: run the command with that version to see them.\n", u.Target)
 	}
+}
+
+// forObjects returns the notes that may apply, each with the objects that it affects.
+func forObjects(notes []note, found affected) (applicable []note) {
+	for _, n := range notes {
+		if found.rulesOut(n.when) {
+			continue
+		}
+		if names := slices.Compact(slices.Sorted(slices.Values(found[n.when]))); len(names) > 0 {
+			n.text += " This affects " + strings.Join(names, ", ") + "."
+		}
+		applicable = append(applicable, n)
+	}
+	return applicable
 }
 
 // notes returns those of the releases from the oldest node's up to the target. Until the cluster is

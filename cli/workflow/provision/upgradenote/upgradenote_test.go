@@ -140,6 +140,19 @@ func TestConditionsSelectNotes(t *testing.T) {
 	}
 }
 
+func TestNotesNameWhatTheyAffect(t *testing.T) {
+	upgrade := Upgrade{Running: []string{"1.2.0"}, Target: "2.0.0"}
+	for _, c := range []struct{ resource, response, want string }{
+		{"services", `[{"Spec":{"Name":"db","EndpointSpec":{"Ports":[{"TargetPort":5432}]}}}, {"Spec":{"Name":"web"}}]`, "`postgres-ha`. This affects db."},
+		{"routes", `{"Routes":[{"Host":"a.lan","Port":80}, {"Host":"b.lan","Port":80,"Allow":["0.0.0.0/0"]}, {"Host":"c.test","Port":80}]}`, "This affects a.lan."},
+		{"problems", `[{"kind":"route.unprotected","object":{"name":"web"}}, {"kind":"node.down"}]`, "restrictions. This affects web."},
+	} {
+		if out := printed(t, map[string]string{c.resource: c.response}, upgrade); !strings.Contains(out, c.want) {
+			t.Errorf("%s: the notes lack %q: %s", c.resource, c.want, out)
+		}
+	}
+}
+
 func TestPrintedText(t *testing.T) {
 	if out := printed(t, nil, Upgrade{Running: []string{"2.0.0"}, Target: "2.0.1"}); out != "" {
 		t.Errorf("an upgrade without notes prints %q", out)

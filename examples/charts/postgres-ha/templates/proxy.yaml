@@ -10,7 +10,10 @@ services:
     configs: [{source: {{ $name }}-proxy, target: /etc/haproxy/primary.cfg}]
     networks: [default, {{ $name }}-cluster]
     {{- with .Values.proxy.port }}
-    ports: ["{{ . }}:5432"]
+    {{- if not (kindIs "string" .) }}
+    {{- fail (printf "proxy.port needs an address: set 0.0.0.0:%v to open PostgreSQL to everybody, or 127.0.0.1:%[1]v for the nodes only" .) }}
+    {{- end }}
+    ports: [{{ printf "%s:5432" . | quote }}]
     {{- end }}
     # A hook that depends on the proxy gets the servers deployed too, and a failed install shows their logs.
     depends_on: { {{- $name }}-server: {condition: service_healthy}}

@@ -22,6 +22,7 @@ services:
     volumes: ["data:/data"]
     networks: [back]
     deploy:
+      labels: {shoal.public-ports: "5432"}
       placement: {constraints: [node.labels.disk == ssd]}
   web:
     image: web:1

@@ -15,7 +15,7 @@ services:
         exec postgres -h '*' -k /tmp
     stop_signal: "${SIGNAL:-SIGINT}"
     healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres], interval: 2s, start_period: 2m}
-    ports: ["5432:5432"]
+    ports: ["0.0.0.0:5432:5432"]
     volumes: ["data:/data"]
     deploy:
       update_config: {order: "${ORDER:-stop-first}", monitor: 1s}
