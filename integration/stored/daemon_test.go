@@ -119,7 +119,8 @@ func (c *cluster) start(name, hostname string) {
 	t := c.t
 	record, err := statedir.LoadRecord(statedir.Dir(c.Path(name)).Record())
 	must(t, err)
-	fake := enginetest.NewFake("web:1")
+	// Without its image, the driver would be replaced so often that its recorded tasks leave the history.
+	fake := enginetest.NewFake("web:1", "lab/loopcsi:debian")
 	fake.Description.Hostname = hostname
 	var daemon sync.WaitGroup
 	daemon.Go(func() {

@@ -57,6 +57,8 @@ func serviceSpec(v *state.View, s *state.GitSource) api.ServiceSpec {
 		Run:    &runspec.Spec{SelfImage: true, Pull: runspec.PullNever, SecurityOpt: []string{"no-new-privileges"}},
 		Name:   s.ServiceName,
 		Labels: labelsOf(s),
+		// A rollback would restore the old digest, and so start the same update again at once.
+		UpdateConfig: &swarm.UpdateConfig{Parallelism: 1, FailureAction: swarm.UpdateFailureActionContinue},
 		TaskTemplate: swarm.TaskSpec{
 			ContainerSpec: &swarm.ContainerSpec{
 				Image: runspec.SelfImageName, Command: []string{runspec.SelfProgram, "git", "watch", s.Spec.Stack},

@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/gitspec"
 	"shoal/api/stackspec"
 	"shoal/internal/net/pki"
+	"shoal/manager/task/orchestrator/update"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -134,6 +136,14 @@ func TestTheServiceFollowsTheManagersAndIsRepaired(t *testing.T) {
 	container := serviceOf(s.View(), s.source()).Spec.TaskTemplate.ContainerSpec
 	if !container.ReadOnly || container.User != "65534:65534" {
 		t.Errorf("the container is %+v", container)
+	}
+}
+
+func TestAFailedUpdateOfTheServiceIsNotRolledBack(t *testing.T) {
+	s := newSite(t)
+	s.reconcile(time.Now())
+	if action := update.Config(serviceOf(s.View(), s.source())).FailureAction; action != swarm.UpdateFailureActionContinue {
+		t.Errorf("the failure action is %q, so the controller would repeat the update without a pause", action)
 	}
 }
 
