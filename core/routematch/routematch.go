@@ -16,7 +16,7 @@ func Select[T any](candidates []*T, routeOf func(*T) *ingress.Route, path string
 	for _, candidate := range candidates {
 		r := routeOf(candidate)
 		mayWin := best == nil || r.Priority > routeOf(best).Priority
-		if !mayWin || !matchesPath(r, path) || !Accepts(r, req) {
+		if !mayWin || !MatchesPath(r, path) || !Accepts(r, req) {
 			continue
 		}
 		best = candidate
@@ -37,7 +37,7 @@ func Predict[T any](candidates []*T, routeOf func(*T) *ingress.Route, sample ing
 	if !sample.Exact {
 		path += `/\` // no route contains a backslash, so no exact or longer path matches
 	}
-	matching := slices.DeleteFunc(slices.Clone(candidates), func(c *T) bool { return !matchesPath(routeOf(c), path) })
+	matching := slices.DeleteFunc(slices.Clone(candidates), func(c *T) bool { return !MatchesPath(routeOf(c), path) })
 	slices.SortStableFunc(matching, func(a, b *T) int { return Precedence(routeOf(a), routeOf(b)) })
 	return Select(matching, routeOf, path, req)
 }
@@ -49,7 +49,8 @@ func Outranks(wildcard, r *ingress.Route) bool {
 	return r.IsRouter() && wildcard.Priority >= r.Priority && (servesHTTP || !isOnlyForHTTP)
 }
 
-func matchesPath(r *ingress.Route, path string) bool {
+// MatchesPath reports whether a request for path meets the path of r.
+func MatchesPath(r *ingress.Route, path string) bool {
 	hasPrefix := strings.HasPrefix(path, r.Path) || r.IgnoreCase && HasPrefixFold(path, r.Path)
 	switch {
 	case !hasPrefix:

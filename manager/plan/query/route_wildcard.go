@@ -3,7 +3,6 @@ package query
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
 	"shoal/api/ingress"
 	"shoal/api/stackspec"
@@ -21,8 +20,8 @@ func WildcardRefusal(v *state.View, s *state.Service, r ingress.Route) (text str
 	ownerOf := func(s *state.Service) string { return cmp.Or(s.Spec.Labels[stackspec.Label], s.ID) }
 	for other := range v.ServicesOfHost(wildcard) {
 		for _, w := range other.ActiveRoutes {
-			covers := strings.HasPrefix(r.Path, w.Path)
-			overlaps := covers || strings.HasPrefix(w.Path, r.Path)
+			covers := routematch.MatchesPath(&w, r.Path)
+			overlaps := covers || routematch.MatchesPath(&r, w.Path)
 			guards := w.Host == wildcard && w.GuardsSubdomains() && routematch.Outranks(&w, &r)
 			if !overlaps || !guards || ownerOf(other) == ownerOf(s) {
 				continue
