@@ -110,8 +110,7 @@ type NodeRelease struct {
 type ClientRequest struct {
 	Name string // of the user, for logs
 	CSR  []byte // PEM, made with the user's own key
-	// Revocable stores the certificate as an admin's credential, which only managers with a leader accept.
-	// A caller whose own credential can be revoked gets no other kind.
+	// Revocable matters only to managers of 1.2.0. Later ones store every certificate as an admin's credential.
 	Revocable bool `json:"-"`
 }
 

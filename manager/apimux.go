@@ -13,7 +13,6 @@ import (
 	"shoal/internal/net/wire"
 	"shoal/manager/api"
 	"shoal/manager/authz"
-	"shoal/manager/controller/ca"
 	"shoal/manager/plan/rbac"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
@@ -26,10 +25,9 @@ func (m *Manager) apiMux() http.Handler {
 
 func (m *Manager) apiHandlers() authz.Handlers {
 	handlers := authz.Handlers{
-		"POST " + ca.ClientPath: m.leader.API.CertificateHandler(m.ca.ClientHandler()).ServeHTTP,
-		"GET /shoal/v1/doctor":  wire.HandleJSON(m.nodes.doctor),
-		"GET " + pathFeatures:   wire.HandleJSON(m.levels.features),
-		"POST " + pathFeatures:  wire.HandleJSON(m.levels.features),
+		"GET /shoal/v1/doctor": wire.HandleJSON(m.nodes.doctor),
+		"GET " + pathFeatures:  wire.HandleJSON(m.levels.features),
+		"POST " + pathFeatures: wire.HandleJSON(m.levels.features),
 	}
 	maps.Copy(handlers, m.nodes.usageHandlers())
 	for _, r := range m.leader.API.Routes() {

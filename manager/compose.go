@@ -48,7 +48,7 @@ func (m *Manager) compose() (err error) {
 	}
 	store := apiStore{m.store, m.log}
 	m.ca, err = ca.New(ca.Config{
-		Store: store, Linearizable: m.store.Linearizable, Record: store.record, Leader: m.quorum.LeaderAddr,
+		Store: store, Linearizable: m.store.Linearizable, Leader: m.quorum.LeaderAddr,
 		Credential: m.cfg.Credential, Log: m.log, Registerer: m.cfg.Registerer, Refusals: m.cfg.Refusals,
 	})
 	if err != nil {

@@ -67,12 +67,15 @@ func nextEra(c *state.Cluster, now time.Time) *state.Cluster {
 // Restore makes r.Dir, which must be empty, the log of a cluster with this one
 // manager, in the state of a backup. first is this node if the backup does not
 // have it, else nil. It returns the era that begins.
-func Restore(r Replica, backup *state.View, first *state.Node) (era uint64, err error) {
+func Restore(r Replica, backup *state.View, first *state.Node, known Known) (era uint64, err error) {
 	if first == nil && backup.Node(r.NodeID) == nil {
 		return 0, fmt.Errorf("this node joined after the backup was created: run `shoal leave --force`, then restore again: %w", errdefs.ErrFailedPrecondition)
 	}
 	draft := state.NewDraft(backup) // several steps, since each may put a node
 	if err := migrate.Apply(draft); err != nil {
+		return 0, err
+	}
+	if err := known.keepCredentials(draft); err != nil {
 		return 0, err
 	}
 	if err := draft.Add(unheard(draft.View(), r.NodeID)); err != nil {
@@ -89,7 +92,10 @@ func Restore(r Replica, backup *state.View, first *state.Node) (era uint64, err 
 		return 0, err
 	}
 	record := restoreRecord(backup, cmp.Or(first, backup.Node(r.NodeID)), now)
-	next := nextEra(draft.View().Cluster(), now)
+	next, err := known.keepKeys(nextEra(draft.View().Cluster(), now))
+	if err != nil {
+		return 0, err
+	}
 	next.RestoredAt = now
 	err = raftstore.Restore(r.config(), draft.View(), func(v *state.View) (changes []state.Change, _ error) {
 		if first != nil {

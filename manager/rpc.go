@@ -63,6 +63,7 @@ func (m *Manager) rpcHandlers() authz.Handlers {
 
 		"POST " + PathConnectToWorker:         ConnectBack(m.cfg.DialPeer),
 		"POST " + PathRestart:                 wire.Handle(m.restarting),
+		"POST " + pathListCertificate:         wire.Handle(m.serveListing),
 		"GET " + assignment.ImageSourcePath:   wire.HandleJSON(m.nodes.imageSource),
 		"POST " + assignment.UnusedImagesPath: wire.HandleJSON(m.nodes.unusedImages),
 	}

@@ -28,6 +28,7 @@ func rpcMatrix() map[string][]pki.Role {
 		"POST " + pki.RenewPath:        nodes,
 		"POST " + pathReport:           {pki.RoleManager},
 		"POST " + pathAudit:            {pki.RoleManager},
+		"POST " + pathListCertificate:  {pki.RoleManager},
 		"GET " + pathIndex:             {pki.RoleManager},
 		"GET " + replication.PathHash:  {pki.RoleManager},
 		"POST " + PathRefill:           {pki.RoleManager},

@@ -6,14 +6,13 @@ import (
 	"net"
 	"path/filepath"
 	"testing"
-
-	"github.com/docker/docker/api/types/swarm"
+	"time"
 
 	"shoal/internal/net/pki"
 	"shoal/manager"
+	"shoal/manager/controller/ca"
 	"shoal/node/listener"
 	"shoal/node/statedir"
-	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
 
@@ -21,10 +20,15 @@ import (
 // must let that one in, or it never learns of it.
 func TestAManagerWithoutALeaderLetsUnknownManagersIn(t *testing.T) {
 	h := newHall(t)
-	v := statetest.View(&state.Cluster{ClusterInfo: swarm.ClusterInfo{ID: "c1"}}, statetest.Node("m1"), statetest.Node("old"))
+	cluster, err := ca.NewCluster(t.Context(), ca.Founding{}, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster.ID = "c1"
+	v := statetest.View(cluster, statetest.Node("m1"), statetest.Node("old"))
 	// The log names m1 alone, so m2 waits for a leader.
 	replica := manager.Replica{Dir: filepath.Join(t.TempDir(), "raft"), NodeID: "m1", Addr: "127.0.0.1:1", Key: make([]byte, 32)}
-	if _, err := manager.Restore(replica, v, nil); err != nil {
+	if _, err := manager.Restore(replica, v, nil, manager.Known{}); err != nil {
 		t.Fatal(err)
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -107,7 +107,7 @@ func (n *Node) restored(ctx context.Context, backup *state.View, e enroll.Enroll
 	}
 	r := first.Record
 	replica := manager.Replica{Dir: e.Dir.RaftDir(), NodeID: r.NodeID, Addr: r.Advertise, Key: first.DataKey, Level: e.Level, Log: n.log}
-	r.Era, err = manager.Restore(replica, backup, first.Node)
+	r.Era, err = manager.Restore(replica, backup, first.Node, manager.Known{})
 	return newMember(n, r, nil), err
 }
 
@@ -131,7 +131,7 @@ func (n *Node) restoreHere(ctx context.Context, backup *state.View, to api.NodeA
 	if err := os.RemoveAll(aside.Dir); err != nil { // of a try that was cut short
 		return "", err
 	}
-	if r.Era, err = manager.Restore(aside, backup, nil); err != nil {
+	if r.Era, err = manager.Restore(aside, backup, nil, m.known(ctx, backup)); err != nil {
 		return "", err
 	}
 	r.LogEra = r.Era
@@ -150,4 +150,15 @@ func (n *Node) restoreHere(ctx context.Context, backup *state.View, to api.NodeA
 		return "", fmt.Errorf("install the restored state: %w: %w", err, errdefs.ErrInternal)
 	}
 	return r.NodeID, n.awaitReady(ctx, again)
+}
+
+// known is empty if the manager cannot run, as with a damaged log.
+func (m *member) known(ctx context.Context, backup *state.View) manager.Known {
+	mgr := m.manager()
+	if mgr == nil {
+		return manager.Known{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, electionWait)
+	defer cancel()
+	return mgr.Known(ctx, backup)
 }

@@ -50,7 +50,7 @@ func (c *Client) JoinToken(ctx context.Context, role swarm.NodeRole, expires tim
 	return get[api.JoinToken](ctx, c, objectPath("join-token", string(role))+params{"expires": expires.String()}.encode())
 }
 
-// SignCertificate issues a client certificate for the API over TCP.
+// SignCertificate issues the client certificate of an admin for the API over TCP.
 func (c *Client) SignCertificate(ctx context.Context, r api.ClientRequest) (api.ClientResponse, error) {
 	path := prefix + "/certificates"
 	if r.Revocable {

@@ -74,11 +74,9 @@ func operations() map[string]operation {
 		"GET /debug/trace":     {id: "DebugTrace", summary: "Record an execution trace", out: binary, params: params{seconds}},
 		"GET /debug/{profile}": {id: "DebugProfile", summary: "Get a Go profile, such as heap or goroutine", out: binary, params: params{seconds}},
 
-		"GET /features":  {id: "FeaturesInspect", summary: "Show the feature level and the managers' versions", out: api.Features{}},
-		"POST /features": {id: "FeaturesFinalize", summary: "Finalize an upgrade", out: api.Features{}},
-		"POST /certificates": {id: "CertificateCreate", summary: "Sign a client certificate", in: api.ClientRequest{}, out: api.ClientResponse{}, params: params{
-			query("revocable", openapi3.NewBoolSchema(), "Store it as an admin's credential. Always true for a caller with a stored credential."),
-		}},
+		"GET /features":      {id: "FeaturesInspect", summary: "Show the feature level and the managers' versions", out: api.Features{}},
+		"POST /features":     {id: "FeaturesFinalize", summary: "Finalize an upgrade", out: api.Features{}},
+		"POST /certificates": {id: "CertificateCreate", summary: "Sign the client certificate of an admin", in: api.ClientRequest{}, out: api.ClientResponse{}},
 		"GET /join-token/{role}": {id: "JoinTokenCreate", summary: "Create a temporary join token for a worker or manager", out: api.JoinToken{}, params: params{
 			query("expires", str, "Lifetime, such as 24h.").WithRequired(true),
 		}},

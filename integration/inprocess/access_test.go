@@ -44,10 +44,10 @@ func TestEndingAPersonsAccess(t *testing.T) {
 		disguised.must("token update --owner somebody disguised")
 		laptop.must("token rm middle")
 		dir := t.TempDir()
-		leaver.must("certificate --irrevocable desktop "+dir, "token rm desktop")
+		leaver.must("certificate --role admin desktop "+dir, "token rm desktop")
 		withCertificate := fmt.Sprintf("--tlscacert %[1]s/ca.pem --tlscert %[1]s/cert.pem --tlskey %[1]s/key.pem node ls", dir)
 		s.follower.remoteUser(t).must(withCertificate)
-		leaver.must("certificate desktop "+t.TempDir(), "token rm desktop-", "administrator")
+		leaver.must("certificate --role admin desktop "+t.TempDir(), "token rm desktop-")
 		pipeline := s.tokenOf(leaver, fmt.Sprint("--role deployer ci", i))
 		s.admin.must(fmt.Sprint("token update --owner shop-team ci", i))
 		leaver.must("logout")
@@ -69,7 +69,7 @@ func TestARenewedCertificateKeepsItsOwner(t *testing.T) {
 	admin := form(t, 1, 0).machines[0].admin(t)
 	for _, person := range []string{"dev@example.com", "desktop"} {
 		admin.must("certificate --role admin --owner dev@example.com desktop " + t.TempDir())
-		admin.must("certificate desktop " + t.TempDir())
+		admin.must("certificate --role admin desktop " + t.TempDir())
 		admin.must("token rm -f --owner " + person)
 		admin.await("token ls -q", "")
 	}

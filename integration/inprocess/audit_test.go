@@ -110,7 +110,7 @@ func TestWhoChangedWhatIsWrittenDown(t *testing.T) {
 		if a.Action == "" || strings.Contains(a.Action, "/") {
 			t.Errorf("record %s is no sentence", text)
 		}
-		if a.Who == "client alice" && a.What[0] == "put secret hers" {
+		if a.Who == "certificate alice (admin)" && a.What[0] == "put secret hers" {
 			mine["hers"]++
 			continue
 		}
@@ -119,7 +119,7 @@ func TestWhoChangedWhatIsWrittenDown(t *testing.T) {
 		}
 		mine[strings.Join(a.What, ", ")]++
 	}
-	if joins != 2 || mine["put secret password"] != 1 || mine["put service web"] != 6 || mine["hers"] != 1 || mine["certificate for client alice"] != 1 || mine["remove service web"] != 1 {
+	if joins != 2 || mine["put secret password"] != 1 || mine["put service web"] != 6 || mine["hers"] != 1 || mine["put credential alice"] != 1 || mine["remove service web"] != 1 {
 		t.Errorf("%d joins, changes %v", joins, mine)
 	}
 }

@@ -86,3 +86,26 @@ func TestAdoptingAGeneratedSecret(t *testing.T) {
 	admin.must(admin.deployLine("shop", passwordFile("1", generated)), "keeps that of secret pw")
 	admin.hasValue("shop_pw", "earlier")
 }
+
+func TestARotatedSecretStays(t *testing.T) {
+	t.Parallel()
+	admin := form(t, 1, 0).machines[0].admin(t)
+	leaked := admin.save("pw", "leaked")
+	admin.must("secret create shared " + leaked)
+	for stack, c := range map[string]struct{ secret, definition string }{
+		"shop": {"shop_pw", "{file: " + leaked + "}"},
+		"blog": {"shared", "{external: true, name: shared}"},
+	} {
+		deploy := func(version string) { admin.must(admin.deployLine(stack, passwordFile(version, c.definition))) }
+		deploy("1")
+		deploy("2")
+		admin.must("secret set " + c.secret + " " + admin.save("value", "rotated"))
+		rotated := strings.TrimSpace(admin.must("secret inspect --format {{.ID}} " + c.secret))
+		versions := "service inspect --format {{range.Spec.TaskTemplate.ContainerSpec.Secrets}}{{.SecretID}},{{end}}{{.Spec.TaskTemplate.ContainerSpec.Hostname}} " + stack + "_db"
+		admin.must("stack rollback " + stack)
+		admin.must(versions, rotated+","+rotated+",v1")
+		deploy("3")
+		admin.must(versions, rotated+","+rotated+",v3")
+		admin.hasValue(c.secret, "rotated")
+	}
+}

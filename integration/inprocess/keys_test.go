@@ -40,7 +40,7 @@ func TestKeysWithShoalsCommands(t *testing.T) {
 	if out := manager.typed("", "join-token", "--expires", "24h", "worker"); !strings.Contains(out, " SHMTKN-2-") {
 		t.Errorf("token:\n%s", out)
 	}
-	manager.typed("", "certificate", "alice", t.TempDir()+"/alice")
+	manager.typed("", "certificate", "--role", "admin", "alice", t.TempDir()+"/alice")
 	out := manager.typed("", "audit", "--last", "20")
 	for _, want := range []string{"join token from 127.", "issued certificate alice", "changed the cluster's settings"} {
 		if !strings.Contains(out, want) {

@@ -28,7 +28,13 @@ type loginSite struct {
 func newLoginSite(t *testing.T) *loginSite {
 	t.Helper()
 	c := form(t, 2, 0)
-	s := &loginSite{t: t, follower: c.machines[1], admin: c.machines[0].admin(t)}
+	return loginSiteOf(t, c.machines[0], c.machines[1])
+}
+
+// loginSiteOf has the admin on one machine, and lets the users connect to another.
+func loginSiteOf(t *testing.T, ofAdmin, ofUsers *machine) *loginSite {
+	t.Helper()
+	s := &loginSite{t: t, follower: ofUsers, admin: ofAdmin.admin(t)}
 	s.Issuer = harness.StartIssuer(t, func(h http.Handler) string {
 		s.server = httptest.NewServer(h)
 		t.Cleanup(s.server.Close)

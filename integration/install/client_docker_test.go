@@ -85,7 +85,7 @@ func socketGroup(manager, laptop shell) {
 func overTLS(manager, laptop shell) {
 	laptop.succeeds("systemd-run ssh -N -L 12377:127.0.0.1:2377 deploy@manager")
 	for _, name := range []string{"first", "renewed"} {
-		laptop.succeeds("shoal -H ssh://deploy@manager certificate "+name, "The certificate expires at 20")
+		laptop.succeeds("shoal -H ssh://deploy@manager certificate --role admin "+name, "The certificate expires at 20")
 		laptop.succeeds("docker context create " + name + " --docker host=tcp://localhost:12377,ca=" + name + "/ca.pem,cert=" + name + "/cert.pem,key=" + name + "/key.pem")
 		laptop.eventually("shoal --context " + name + " node ls")
 		laptop.succeeds("docker --context "+name+" service ls", "shop_web")

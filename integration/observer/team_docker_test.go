@@ -24,7 +24,7 @@ func (j *journey) addColleague(t *testing.T) {
 	j.run(t, "ssh root@h1 ufw allow 2377/tcp; shoal token create -q --role admin colleague >colleague")
 	j.run(t, j.asHolder("colleague")+"token create -q --role admin laptop >laptop")
 	j.run(t, j.asHolder("colleague")+"token create -q --role deployer --stack shop pipeline >pipeline")
-	j.run(t, j.asHolder("laptop")+"certificate desktop")
+	j.run(t, j.asHolder("laptop")+"certificate --role admin desktop")
 	j.run(t, j.withCertificate()+"stack ls", "shop")
 }
 

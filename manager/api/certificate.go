@@ -8,25 +8,9 @@ import (
 	"shoal/api/access"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/manager/authz"
 )
 
-// CertificateHandler issues certificates without a role as an admin's credentials. It passes a request to
-// irrevocable unless that asks for such a one, or its caller could otherwise outlast their own revocation.
-func (a *API) CertificateHandler(irrevocable http.Handler) http.Handler {
-	return a.handle("POST /shoal/v1/certificates", func(w http.ResponseWriter, r *http.Request) error {
-		isRevocable, err := boolParam(r, "revocable")
-		if err != nil {
-			return err
-		}
-		if isRevocable || authz.CallerOf(r.Context()).Credential != "" {
-			return withBody(a.createCertificate)(w, r)
-		}
-		irrevocable.ServeHTTP(w, r)
-		return nil
-	})
-}
-
+// createCertificate issues the certificate of an admin.
 func (a *API) createCertificate(w http.ResponseWriter, r *http.Request, in api.ClientRequest, body []byte) error {
 	if len(in.CSR) == 0 {
 		return apierr.Invalid("field CSR: expected a certificate signing request in PEM")

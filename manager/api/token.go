@@ -22,6 +22,7 @@ func (a *API) addTokenRoutes(add func(method, pattern string, h handler)) {
 	}))
 	add("GET", "/shoal/v1/tokens", reader(a, listTokens))
 	add("POST", "/shoal/v1/tokens", a.createToken)
+	add("POST", "/shoal/v1/certificates", withBody(a.createCertificate))
 	add("DELETE", "/shoal/v1/tokens", a.removeTokensOf)
 	add("POST", "/shoal/v1/tokens/{name}", writer(a, func(u *access.UpdateRequest) error { return checkOwner(u.Owner) }, transferToken))
 	add("POST", "/shoal/v1/token-confirmation", a.changer(func(v *state.View, _ string) ([]state.Change, error) {

@@ -14,6 +14,10 @@ import (
 // ErrRevoked is the error for a token or certificate that the cluster does not know.
 var ErrRevoked = errdefs.ErrUnauthenticated.WithMessage("the token or certificate is unknown or has been revoked: ask an admin for a new one, or log in again")
 
+// ErrSuspended is the error for a credential or login rule that a restore may have brought back.
+var ErrSuspended = errdefs.ErrUnauthenticated.WithMessage(
+	`access is suspended because the cluster was restored from a backup: an admin must run "shoal token confirm" on a manager, or over SSH`)
+
 // Holder returns the caller who presents a stored credential.
 func Holder(c *state.Credential) Caller {
 	rights := c.Identity.Rights
@@ -35,7 +39,7 @@ func Holder(c *state.Credential) Caller {
 	return caller
 }
 
-// CheckCredential fails if the caller's stored credential is revoked or expired in v.
+// CheckCredential fails if the caller's stored credential is revoked, expired or suspended in v.
 func (c Caller) CheckCredential(v *state.View, now time.Time) error {
 	if c.Credential == "" {
 		return nil
@@ -45,6 +49,8 @@ func (c Caller) CheckCredential(v *state.View, now time.Time) error {
 		return ErrRevoked
 	case stored.Identity.Expired(now):
 		return errdefs.ErrUnauthenticated.WithMessage(fmt.Sprintf("%s expired at %s: ask an admin for a new one", c, stored.Identity.ExpiresAt.Format(time.RFC3339)))
+	case v.IsSuspended(stored):
+		return ErrSuspended
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ const (
 	isolationLimit = 30 * time.Second
 )
 
-var errNotManager = apierr.Unavailable("This node is not a swarm manager, or not ready yet. Only managers accept tokens and certificates with a role.")
+var errNotManager = apierr.Unavailable("This node is not a swarm manager, or not ready yet. Only managers accept tokens and client certificates.")
 
 // Authenticator verifies credentials against the state of this node's manager.
 type Authenticator struct {
@@ -50,11 +50,12 @@ type Authenticator struct {
 func (a Authenticator) Wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		find, err := presented(r)
-		if find == nil {
-			next.ServeHTTP(w, r)
-			return
-		}
+		isUnlisted := r.TLS != nil && authz.CallerOf(r.Context()).Role == route.Client
 		switch mgr := a.Manager(); {
+		case find == nil && isUnlisted:
+			a.serveUnlisted(next, w, r)
+		case find == nil:
+			next.ServeHTTP(w, r)
 		case err != nil:
 			httperr.Write(w, err)
 		case mgr == nil:

@@ -76,7 +76,7 @@ type Cluster struct {
 	// Rebuilding is set from a restore out of a repository until the lost volumes are restored.
 	// Meanwhile no backup schedule runs, and no lost volume is replaced by an empty one.
 	Rebuilding bool `json:",omitempty"`
-	// ConfirmedEpoch is the last Era in which an admin has reviewed the credentials.
+	// ConfirmedEpoch is the last Era in which an admin has reviewed the credentials. A restore that suspends them resets it.
 	ConfirmedEpoch uint64 `json:",omitempty"`
 	// RestoredAt is when the state was last restored from a backup. Objects that were created earlier come from that.
 	RestoredAt time.Time `json:",omitzero"`
@@ -99,6 +99,11 @@ func clusterKind() kindSpec[*Cluster] {
 // StandbyTime is StandbyAfter or its default. 5m: a host that is restarted is back
 // by then.
 func (c *Cluster) StandbyTime() time.Duration { return cmp.Or(c.StandbyAfter, 5*time.Minute) }
+
+// SuspendsAccess reports whether the cluster was restored without its last revocations, and no admin has confirmed it since.
+func (c *Cluster) SuspendsAccess() bool {
+	return c != nil && !c.RestoredAt.IsZero() && c.ConfirmedEpoch == 0
+}
 
 // NextRoot is a root that is to take the place of the cluster's.
 type NextRoot struct {
@@ -127,7 +132,7 @@ type Tokens struct {
 // Token is a join token without its secret, which managers derive from the
 // root key and Generation.
 type Token struct {
-	Generation uint64 // rotation adds one
+	Generation uint64 // rotation adds one, and a restore on a new host many
 	Hash       []byte // SHA-256 of the secret part
 }
 

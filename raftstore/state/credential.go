@@ -69,3 +69,12 @@ func (v *View) CredentialByHash(hash string) *Credential {
 func (v *View) Credentials() iter.Seq[*Credential] {
 	return indexPrefix(v.tables.credentials.indexes[byName], "")
 }
+
+// IsSuspended reports whether a credential may have been revoked after the backup that the cluster was restored from.
+func (v *View) IsSuspended(c *Credential) bool {
+	if !v.Cluster().SuspendsAccess() || v.GitSourceOf(c) != nil {
+		return false
+	}
+	wasUnlisted := v.UsedIDToken(c.ID) != nil // so it is older than its credential
+	return wasUnlisted || !c.CreatedAt.After(v.Cluster().RestoredAt)
+}

@@ -24,9 +24,9 @@ type Provider struct {
 	LastRule int `json:",omitempty"`
 }
 
-// UsedIDToken keeps an ID token from being exchanged twice.
+// UsedIDToken keeps an ID token, or an unlisted client certificate, from being exchanged for a credential twice.
 type UsedIDToken struct {
-	Digest string // of its claims
+	Digest string // of its claims; for a certificate, also the ID of its credential
 	swarm.Meta
 	ExpiresAt time.Time
 }
@@ -60,6 +60,11 @@ func (v *View) Provider(name string) *Provider { return tableGet(v.tables.provid
 
 // Providers yields all providers by name.
 func (v *View) Providers() iter.Seq[*Provider] { return tablePrefix(v.tables.providers, "") }
+
+// AreLoginsSuspended is IsSuspended for the rules of a provider.
+func (v *View) AreLoginsSuspended(p *Provider) bool {
+	return v.Cluster().SuspendsAccess() && !p.CreatedAt.After(v.Cluster().RestoredAt)
+}
 
 // UsedIDToken returns the record with this digest, or nil.
 func (v *View) UsedIDToken(digest string) *UsedIDToken {

@@ -99,8 +99,10 @@ func confirm(s *command.Shell) *command.Command {
 	f := &command.Flags{}
 	f.Toggle(&isConfirmed, "force,f", "Do not prompt for confirmation")
 	return &command.Command{
-		Name: "confirm", Operands: "[OPTIONS]", Short: "Review the credentials and login rules after a restore of the cluster",
-		Long: "A restore undoes the revocations since its backup. Repeat those first.", Flags: f,
+		Name: "confirm", Operands: "[OPTIONS]", Short: "Review and resume the credentials and login rules after a restore",
+		Long: "A restore on a new host suspends them, because it cannot know what was revoked since the backup.\n" +
+			"Repeat those revocations first. Run it on a manager, or over SSH.",
+		Flags: f,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			if err := showAccess(ctx, s, api); err != nil {
 				return err

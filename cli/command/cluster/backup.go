@@ -234,7 +234,7 @@ func runRestore(ctx context.Context, s *command.Shell, path, keyFile string, d d
 		return err
 	}
 	_, err = fmt.Fprintln(s.Out, "Restored: this node is the only manager of its cluster. Run 'shoal node ls' to see which nodes have reconnected.\n"+
-		"Tokens and login rules that were revoked since the backup are valid again: check 'shoal token ls' and 'shoal provider ls'.\n"+
+		"Unless it has kept its own credentials, those of the backup are suspended until you run 'shoal token confirm'.\n"+
 		"Tasks with volumes start only when all nodes have reconnected or have been removed with 'shoal node rm'.\n"+
 		"To add managers, run 'shoal join-token manager' and follow the instructions, or promote workers with 'shoal node promote NODE'.")
 	return err

@@ -27,25 +27,24 @@ Or create a context for docker and shoal:
     docker context create shoal --docker host=tcp://%[2]s,ca=%[1]s/ca.pem,cert=%[1]s/cert.pem,key=%[1]s/key.pem
 
 The certificate expires at %[3]s and is not renewed automatically.
+Revoke it with 'shoal token rm %[4]s'.
 `
 
 const certificateVerb = `'shoal certificate' has no subcommand %[1]q, and issued nothing
   List client certificates:                   shoal token ls
   Revoke one:                                 shoal token rm NAME
   List the certificates of routes:            shoal route ls
-  Issue a client certificate:                 shoal certificate NAME
-  Issue one with this name anyway:            shoal certificate %[1]s ./%[1]s`
+  Issue a client certificate:                 shoal certificate --role ROLE NAME
+  Issue one with this name anyway:            shoal certificate --role ROLE %[1]s ./%[1]s`
 
 // CertificateCommand returns `shoal certificate`.
 func CertificateCommand(s *command.Shell) *command.Command {
 	f := &command.Flags{}
 	rights := auth.AddRightsFlags(f)
-	var isIrrevocable bool
-	f.Toggle(&isIrrevocable, "irrevocable", "Issue an unlisted certificate that also works on workers and without a leader, until it expires or the CA is rotated")
 	return &command.Command{
 		Name: "certificate", Operands: "[OPTIONS] NAME [DIRECTORY]", Short: "Issue a client certificate for remote API access",
 		Long: "Writes ca.pem, cert.pem and key.pem to DIRECTORY (default ./NAME).\n" +
-			"Without --role, it grants administrator access. 'shoal token ls' lists it, and 'shoal token rm' revokes it.\n" +
+			"--role is required. 'shoal token ls' lists it, and 'shoal token rm' revokes it.\n" +
 			"The private key is generated locally and is never sent.",
 		Flags: f, Min: 1, Max: 2,
 		Run: func(ctx context.Context, args []string) error {
@@ -57,27 +56,22 @@ func CertificateCommand(s *command.Shell) *command.Command {
 			if isVerb(args[0]) && !isConfirmed {
 				return fmt.Errorf(certificateVerb, args[0])
 			}
-			if !f.Changed("role", "stack", "grant", "ttl", "owner") {
-				return runCertificate(ctx, s, access.CreateRequest{Name: args[0]}, dir, isIrrevocable)
-			}
-			if isIrrevocable {
-				return &command.ExitError{Code: command.CodeFlag, Err: errors.New("--irrevocable cannot be combined with other options")}
-			}
 			request, err := rights.Request(args[0])
 			if err != nil {
 				return err
 			}
-			return runCertificate(ctx, s, request, dir, false)
+			isPlainAdmin := request.Role == access.Admin && !f.Changed("stack", "grant", "ttl", "owner")
+			return runCertificate(ctx, s, request, dir, isPlainAdmin)
 		},
 	}
 }
 
-// signCertificate issues a certificate with full control unless the request has a role.
-func signCertificate(ctx context.Context, c *client.Client, request access.CreateRequest, isIrrevocable bool) (access.CreateResponse, error) {
-	if request.Role != "" {
+// signCertificate lets a plain admin's certificate renew one of the same name, which stays valid.
+func signCertificate(ctx context.Context, c *client.Client, request access.CreateRequest, isPlainAdmin bool) (access.CreateResponse, error) {
+	if !isPlainAdmin {
 		return c.CreateToken(ctx, request)
 	}
-	signed, err := c.SignCertificate(ctx, api.ClientRequest{Name: request.Name, CSR: request.CSR, Revocable: !isIrrevocable})
+	signed, err := c.SignCertificate(ctx, api.ClientRequest{Name: request.Name, CSR: request.CSR, Revocable: true})
 	response := access.CreateResponse{
 		Certificate: signed.Certificate, RootCert: signed.RootCert,
 		Name: signed.Credential,
@@ -102,7 +96,7 @@ func checkCertificateDir(dir string) error {
 	return cmp.Or(localfile.CheckReplace(certPath, kind, isEarlier), localfile.CheckReplace(rootPath, kind, isEarlier))
 }
 
-func runCertificate(ctx context.Context, s *command.Shell, request access.CreateRequest, dir string, isIrrevocable bool) error {
+func runCertificate(ctx context.Context, s *command.Shell, request access.CreateRequest, dir string, isPlainAdmin bool) error {
 	if err := checkCertificateDir(dir); err != nil {
 		return err
 	}
@@ -115,7 +109,7 @@ func runCertificate(ctx context.Context, s *command.Shell, request access.Create
 		return err
 	}
 	request.CSR = csrPEM
-	answer, err := signCertificate(ctx, apiClient, request, isIrrevocable)
+	answer, err := signCertificate(ctx, apiClient, request, isPlainAdmin)
 	if err != nil {
 		return err
 	}
@@ -135,20 +129,6 @@ func runCertificate(ctx context.Context, s *command.Shell, request access.Create
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(s.Out, certificateUsage, dir, addr, cmp.Or(answer.ExpiresAt, cert.NotAfter).UTC().Format(time.RFC3339))
-	if request.Role == "" {
-		fmt.Fprintln(s.Out, "It grants administrator access, because --role was not given.")
-	}
-	fmt.Fprintln(s.Out, revocationNote(answer.Name, isIrrevocable))
+	_, err = fmt.Fprintf(s.Out, certificateUsage, dir, addr, cmp.Or(answer.ExpiresAt, cert.NotAfter).UTC().Format(time.RFC3339), answer.Name)
 	return err
-}
-
-func revocationNote(credential string, wantsIrrevocable bool) string {
-	switch {
-	case credential == "":
-		return "Only 'shoal ca rotate' revokes it."
-	case wantsIrrevocable:
-		return "It can be revoked, like the credential that has issued it, with 'shoal token rm " + credential + "'."
-	}
-	return "Revoke it with 'shoal token rm " + credential + "'."
 }

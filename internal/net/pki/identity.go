@@ -24,7 +24,8 @@ type Role string
 const (
 	RoleManager Role = "manager"
 	RoleWorker  Role = "worker"
-	RoleClient  Role = "client"
+	// RoleClient is an admin whose certificate is from 1.2.0 or earlier, and names no stored credential.
+	RoleClient Role = "client"
 	// RoleUser is a client whose rights are stored in the cluster under the ID in its
 	// certificate.
 	RoleUser Role = "user"

@@ -38,9 +38,6 @@ type Config struct {
 	// Leader is the cluster address of the leader; empty: unknown, or this
 	// manager. Whoever asks a follower to let it in is sent there.
 	Leader func() string // nil: never known
-	// Record notes for whom a certificate is made that changes no state; without a
-	// record there is none. nil: nobody wants to know.
-	Record func(ctx context.Context, what string) error
 	// Credential is what this manager shows to a CA outside; nil: nothing.
 	Credential *pki.Credential
 	Log        *slog.Logger          // slog.Default()
@@ -52,7 +49,6 @@ type Config struct {
 type CA struct {
 	store   Store
 	leader  func() string
-	record  func(ctx context.Context, what string) error
 	show    showCert
 	log     *slog.Logger
 	guesses *limit.Failures
@@ -68,15 +64,12 @@ func New(config Config) (*CA, error) {
 	if config.Store == nil {
 		return nil, fmt.Errorf("ca without a store: %w", errdefs.ErrInvalidArgument)
 	}
-	c := &CA{store: config.Store, leader: config.Leader, record: config.Record, log: config.Log, guesses: limit.NewFailures(limit.GuessesPerAddress, limit.Guesses), refusals: config.Refusals}
+	c := &CA{store: config.Store, leader: config.Leader, log: config.Log, guesses: limit.NewFailures(limit.GuessesPerAddress, limit.Guesses), refusals: config.Refusals}
 	if config.Credential != nil {
 		c.show = config.Credential.GetClientCertificate
 	}
 	if c.leader == nil {
 		c.leader = func() string { return "" }
-	}
-	if c.record == nil {
-		c.record = func(context.Context, string) error { return nil }
 	}
 	if c.linearizable = config.Linearizable; c.linearizable == nil {
 		c.linearizable = func(context.Context) (*state.View, error) { return c.store.View(), nil }

@@ -9,6 +9,7 @@ import (
 
 	"shoal/api/access"
 	"shoal/internal/text/plain"
+	"shoal/manager/authz"
 	"shoal/manager/controller"
 	"shoal/manager/plan/control"
 	"shoal/manager/plan/lineage"
@@ -59,6 +60,9 @@ func tokenName(user, id string) string {
 func PlanLogin(v *state.View, p *state.Provider, u User, c *state.Credential, now time.Time) ([]state.Change, error) {
 	if current := v.Provider(p.Spec.Name); current == nil || current.Version != p.Version {
 		return nil, unauthenticated("provider %s has changed during the login: try again", p.Spec.Name)
+	}
+	if v.AreLoginsSuspended(p) {
+		return nil, authz.ErrSuspended
 	}
 	if v.UsedIDToken(u.digest) != nil {
 		return nil, unauthenticated("provider %s: the ID token was already used: log in once for each job, or request another", p.Spec.Name)

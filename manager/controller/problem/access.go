@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"shoal/api"
+	"shoal/manager/plan/lineage"
 	"shoal/manager/plan/query"
 	"shoal/manager/plan/quota"
 )
@@ -28,28 +29,17 @@ func exceededQuotas(f facts) (found []condition) {
 
 // unconfirmedAccess also follows a recovery, because its manager may have missed the last revocations.
 func unconfirmedAccess(f facts) []condition {
-	cluster := query.Deref(f.view.Cluster())
-	if cluster.Era <= cluster.ConfirmedEpoch {
-		return nil
-	}
-	isRestored := func(createdAt time.Time) bool { return createdAt.Unix() <= int64(cluster.Era) }
-	var names []string
-	for c := range f.view.Credentials() {
-		if isRestored(c.CreatedAt) && !c.Identity.Expired(f.now) && f.view.GitSourceOf(c) == nil {
-			names = append(names, c.Type()+" "+c.Identity.Name)
-		}
-	}
-	for p := range f.view.Providers() {
-		if isRestored(p.CreatedAt) && len(p.Rules) > 0 {
-			names = append(names, "the rules of provider "+p.Spec.Name)
-		}
-	}
+	names := lineage.Unconfirmed(f.view, f.now)
 	if len(names) == 0 {
 		return nil
 	}
+	summary := "credentials that were revoked just before the cluster was recovered may be valid again"
+	if f.view.Cluster().SuspendsAccess() {
+		summary = "credentials are suspended, because the cluster was restored from a backup"
+	}
 	return []condition{{
 		key: "access", object: api.ProblemObject{Type: api.ObjectCluster, Name: "cluster"},
-		summary: "credentials that were revoked before the cluster was restored or recovered may be valid again",
+		summary: summary,
 		cause:   "no admin has confirmed " + strings.Join(query.Bounded(names), ", "),
 		fix:     "shoal token confirm # lists them first",
 	}}

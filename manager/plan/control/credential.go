@@ -2,6 +2,7 @@ package control
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"shoal/api/access"
@@ -40,4 +41,31 @@ func PlanCredentialRemoval(v *state.View, ref string) ([]state.Change, error) {
 		return nil, apierr.NotFound("token", ref)
 	}
 	return []state.Change{state.Delete(state.KindCredential, c.ID)}, nil
+}
+
+// UnlistedCertificate is a client certificate with full control that an earlier release has issued without a credential.
+type UnlistedCertificate struct {
+	Digest    string    `json:"digest"`
+	Name      string    `json:"name"`
+	ExpiresAt time.Time `json:"expiresAt"`
+}
+
+// PlanCertificateListing stores the credential of a certificate, whose ID is the digest. It does so only once,
+// so that removing the credential revokes the certificate.
+func PlanCertificateListing(v *state.View, cert UnlistedCertificate, now time.Time) ([]state.Change, error) {
+	if v.UsedIDToken(cert.Digest) != nil {
+		return nil, nil
+	}
+	c := &state.Credential{
+		ID: cert.Digest, CreatedBy: "its first use", Origin: access.Origin{Owner: cert.Name},
+		Identity: access.Identity{Name: cert.Name, Role: access.Admin, ExpiresAt: cert.ExpiresAt},
+	}
+	if v.CredentialByName(cert.Name) != nil {
+		c.Identity.Name = fmt.Sprintf("%.55s-%.8s", cert.Name, cert.Digest)
+	}
+	changes, err := PlanCredential(v, c, now)
+	if err != nil {
+		return nil, err
+	}
+	return append(changes, state.Put(&state.UsedIDToken{Digest: cert.Digest, ExpiresAt: cert.ExpiresAt})), nil
 }

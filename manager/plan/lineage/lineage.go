@@ -1,4 +1,5 @@
-// Package lineage says whose each credential is, and revokes those of a person or a login rule.
+// Package lineage says whose each credential is, revokes those of a person or a login rule, and keeps them revoked
+// across a restore.
 package lineage
 
 import (
@@ -126,14 +127,4 @@ func PlanTransfer(v *state.View, ref string, caller authz.Caller, owner string) 
 	next := *old
 	Assign(v, &next, caller, owner)
 	return []state.Change{state.Put(&next)}, nil
-}
-
-// PlanConfirmation records that an admin has reviewed the credentials since the last restore.
-func PlanConfirmation(v *state.View) []state.Change {
-	cluster := *v.Cluster()
-	if cluster.ConfirmedEpoch == cluster.Era {
-		return nil
-	}
-	cluster.ConfirmedEpoch = cluster.Era
-	return []state.Change{state.Put(&cluster)}
 }
