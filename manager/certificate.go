@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"time"
 
-	"shoal/core/noderpc"
 	"shoal/internal/apierr"
 	"shoal/manager/plan/control"
+	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
 
@@ -16,16 +16,7 @@ const pathListCertificate = "/rpc/list-certificate"
 
 // ListCertificate has the leader store a credential for a certificate that was issued without one.
 func (m *Manager) ListCertificate(ctx context.Context, c control.UnlistedCertificate) error {
-	var err error
-	switch leader, addr, _ := m.store.Leader(); leader {
-	case "":
-		err = errNoLeader
-	case m.nodeID:
-		err = m.storeCertificate(ctx, c)
-	default:
-		err = noderpc.Send(ctx, m.toLeader.client.Do, noderpc.Post(addr, pathListCertificate, c))
-	}
-	if err != nil {
+	if err := m.writeOnLeader(ctx, pathListCertificate, c, planListing(c)); err != nil {
 		return apierr.Unavailable("cannot verify the certificate: %v", err)
 	}
 	return nil
@@ -39,11 +30,9 @@ func (m *Manager) serveListing(_ http.ResponseWriter, r *http.Request) error {
 	if c.Digest == "" || c.Name == "" {
 		return apierr.Invalid("the certificate lacks its digest or name")
 	}
-	return m.storeCertificate(r.Context(), c)
+	return m.store.Update(r.Context(), planListing(c))
 }
 
-func (m *Manager) storeCertificate(ctx context.Context, c control.UnlistedCertificate) error {
-	return m.store.Update(ctx, func(v *state.View) ([]state.Change, error) {
-		return control.PlanCertificateListing(v, c, time.Now())
-	})
+func planListing(c control.UnlistedCertificate) raftstore.Plan {
+	return func(v *state.View) ([]state.Change, error) { return control.PlanCertificateListing(v, c, time.Now()) }
 }

@@ -46,6 +46,7 @@ func (m *Manager) compose() (err error) {
 	if err != nil {
 		return err
 	}
+	m.loaded = m.newLoadedImages()
 	store := apiStore{m.store, m.log}
 	m.ca, err = ca.New(ca.Config{
 		Store: store, Linearizable: m.store.Linearizable, Leader: m.quorum.LeaderAddr,
@@ -92,6 +93,7 @@ func (m *Manager) composeLeader(store apiStore) (err error) {
 		"announcement":  m.membership.Summon,
 		"consistency":   m.comparison.Run,
 		"features":      m.levels.raiseLevel,
+		"loaded-images": m.loaded.Run,
 		"prepull":       image.Prepuller{Store: m.store, Pull: m.nodes.prepull, Log: m.log}.Run,
 		"tunnel-keys":   m.ca.RotateOverlayKeys,
 		"gossip-keys":   m.ca.RotateGossipKeys,

@@ -45,6 +45,18 @@ func (c *leaderClient) forwardBatch(ctx context.Context, batch dispatcher.Batch)
 	return answer, nil
 }
 
+// writeOnLeader applies a plan if this manager leads. Otherwise it posts the request to a path at which the leader does.
+func (m *Manager) writeOnLeader(ctx context.Context, path string, request any, plan raftstore.Plan) error {
+	switch leader, addr, _ := m.store.Leader(); leader {
+	case "":
+		return errNoLeader
+	case m.nodeID:
+		return m.store.Update(ctx, plan)
+	default:
+		return noderpc.Send(ctx, m.toLeader.client.Do, noderpc.Post(addr, path, request))
+	}
+}
+
 // call has the leader answer a call of the API.
 func (c *leaderClient) call(ctx context.Context, method, path string, query url.Values, body, into any) error {
 	data, err := json.Marshal(body)

@@ -25,6 +25,7 @@ import (
 	"shoal/manager/controller/problem"
 	"shoal/manager/leader"
 	"shoal/manager/plan/query"
+	"shoal/manager/remote/image"
 	"shoal/manager/remote/quorum"
 	"shoal/manager/replication"
 	"shoal/manager/task/dispatcher"
@@ -90,6 +91,7 @@ type Manager struct {
 	toLeader   *leaderClient
 	accesses   *accessLog
 	levels     *levels
+	loaded     *image.Loaded
 	membership *replication.Membership
 	comparison *replication.Comparison
 	backups    *replication.Backups

@@ -63,6 +63,8 @@ func (m *Manager) rpcHandlers() authz.Handlers {
 
 		"POST " + PathConnectToWorker:         ConnectBack(m.cfg.DialPeer),
 		"POST " + PathRestart:                 wire.Handle(m.restarting),
+		"POST " + pathImageOwner:              wire.Handle(m.serveImageOwner),
+		"POST " + assignment.LoadedImagePath:  wire.HandleJSON(m.serveLoadedImage),
 		"POST " + pathListCertificate:         wire.Handle(m.serveListing),
 		"GET " + assignment.ImageSourcePath:   wire.HandleJSON(m.nodes.imageSource),
 		"POST " + assignment.UnusedImagesPath: wire.HandleJSON(m.nodes.unusedImages),

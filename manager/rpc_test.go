@@ -28,6 +28,8 @@ func rpcMatrix() map[string][]pki.Role {
 		"POST " + pki.RenewPath:        nodes,
 		"POST " + pathReport:           {pki.RoleManager},
 		"POST " + pathAudit:            {pki.RoleManager},
+		"POST " + pathImageOwner:       {pki.RoleManager},
+		"POST /rpc/loaded-image":       nodes,
 		"POST " + pathListCertificate:  {pki.RoleManager},
 		"GET " + pathIndex:             {pki.RoleManager},
 		"GET " + replication.PathHash:  {pki.RoleManager},

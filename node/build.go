@@ -95,7 +95,7 @@ func (m *member) newWorker(registry prometheus.Registerer) (*worker.Worker, erro
 		Sockets: m.node.sockets,
 
 		ReservedMemory: m.cfg.ReservedMemory, ImageGCFree: m.cfg.ImageGCFree, UnusedImages: m.unusedImages,
-		ImageExpiry: m.cfg.ImageExpiry, FetchLayers: m.fetchLayers, LogRetention: m.cfg.LogRetention, LogMaxBytes: m.cfg.LogMaxBytes,
+		ImageExpiry: m.cfg.ImageExpiry, FetchLayers: m.fetchLayers, FindLoaded: m.findLoaded, LogRetention: m.cfg.LogRetention, LogMaxBytes: m.cfg.LogMaxBytes,
 		IngressDir: m.cfg.Socket + ".ingress", DashboardHosts: m.cfg.Dashboard.Hosts,
 		EngineHost: m.cfg.Engine, Engine: m.cfg.WorkerEngine, FetchImage: m.fetchImage, DialNode: m.dialNodeID, Log: m.log, Registerer: registry,
 		Session: session.Config{

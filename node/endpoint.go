@@ -56,7 +56,7 @@ func (n *Node) endpoints() authz.Handlers {
 		"GET /shoal/v1/debug/trace":                pprof.Trace,
 		"GET /shoal/v1/debug/{profile}":            namedProfile,
 		"POST " + api.ImageUploadPath:              serveImages(n, n.uploadImage),
-		"POST " + api.ImageOfferPath:               serveImages(n, offerImage),
+		"POST " + api.ImageOfferPath:               serveImages(n, n.offerImage),
 		"POST " + api.ImageAdoptPath:               serveImages(n, adoptImage),
 		"POST " + imagespec.BuildPath:              n.withManager(buildImage),
 		"GET /distribution/":                       n.inspectDistribution,

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 	"shoal/internal/net/wire"
 	"shoal/manager"
 	"shoal/manager/authz"
+	"shoal/manager/plan/rbac"
 	"shoal/manager/remote/resolver"
 	"shoal/worker"
 )
@@ -82,22 +84,48 @@ func (n *Node) inspectDistribution(w http.ResponseWriter, r *http.Request) {
 	wire.WriteJSON(w, found)
 }
 
-func offerImage(own *worker.Worker, rights access.Rights, r *http.Request) (stackspec.ImageOfferResponse, error) {
+func (n *Node) offerImage(own *worker.Worker, rights access.Rights, r *http.Request) (stackspec.ImageOfferResponse, error) {
 	var offer stackspec.ImageOffer
 	if err := json.NewDecoder(io.LimitReader(r.Body, maxImageRequestBytes)).Decode(&offer); err != nil {
 		return stackspec.ImageOfferResponse{}, apierr.Invalid("invalid image offer: %v", err)
 	}
-	return own.OfferImage(r.Context(), rights, offer)
+	response, err := own.OfferImage(r.Context(), rights, offer)
+	if err != nil || response.Image == nil {
+		return response, err
+	}
+	return response, n.ownUpload(r.Context(), rights, offer.Stack, *response.Image)
 }
 
 func (n *Node) uploadImage(own *worker.Worker, rights access.Rights, r *http.Request) (stackspec.UploadedImage, error) {
 	query := r.URL.Query()
 	offer := stackspec.ImageOffer{Name: query.Get("name"), Stack: query.Get("stack"), ID: query.Get("id")}
 	image, err := own.UploadImage(r.Context(), rights, offer, r.Body)
-	if err == nil {
-		n.log.Info("image uploaded", "image", image.Name, "caller", authz.CallerOf(r.Context()).String())
+	if err != nil {
+		return image, err
 	}
-	return image, err
+	n.log.Info("image uploaded", "image", image.Name, "caller", authz.CallerOf(r.Context()).String())
+	return image, n.ownUpload(r.Context(), rights, offer.Stack, image)
+}
+
+// ownUpload lets a stack use what was uploaded for it, even if another stack has the same image.
+func (n *Node) ownUpload(ctx context.Context, rights access.Rights, stack string, image stackspec.UploadedImage) error {
+	if stack == "" || rbac.HasAllImages(rights) {
+		return nil
+	}
+	mgr := n.manager()
+	if mgr == nil {
+		return errWorker
+	}
+	return mgr.OwnImage(ctx, image.ID, stack, []string{image.Name})
+}
+
+// checkNotLoaded fails for the name of an image that was loaded on any manager.
+func (n *Node) checkNotLoaded(ctx context.Context, name string, lookUp func(ref string) error) error {
+	mgr := n.manager()
+	if mgr == nil {
+		return nil
+	}
+	return mgr.CheckNotLoaded(ctx, name, lookUp)
 }
 
 func adoptImage(own *worker.Worker, rights access.Rights, r *http.Request) (image stackspec.UploadedImage, _ error) {

@@ -105,6 +105,7 @@ func newNode(cfg Config) (*Node, error) {
 		cfg: cfg, log: cfg.Log, engine: engineproxy.New(cfg.engineSocket(), cfg.Log), registry: registry,
 		refusals: refusals, callers: limit.NewCallers(refusals), joined: make(chan *member, 1),
 	}
+	n.engine.CheckElsewhere = n.checkNotLoaded
 	n.resolver = resolver.New(resolver.Config{Engine: n.engine, CertsDir: resolver.CertsDir})
 	n.lowerOOMScore()
 	n.api = n.dockerAPI(n.endpoints())

@@ -75,6 +75,16 @@ func (m *member) fetchImage(ctx context.Context, imageID string) (io.ReadCloser,
 	return m.openImage(ctx, m.shuffledManagers(), manager.PathImage+"/"+imageID)
 }
 
+// findLoaded returns the ID of the image that was loaded on a manager under a name, or "".
+func (m *member) findLoaded(ctx context.Context, name string) (string, error) {
+	var loaded assignment.LoadedImage
+	err := m.rpc(ctx, assignment.LoadedImagePath, assignment.LoadedImage{Name: name}, &loaded)
+	if errdefs.IsNotFound(err) || errdefs.IsNotImplemented(err) { // a manager of the last release
+		return "", nil
+	}
+	return loaded.ID, err
+}
+
 func (m *member) shuffledManagers() []pki.Manager {
 	managers := m.managerAddrs()
 	rand.Shuffle(len(managers), func(a, b int) { managers[a], managers[b] = managers[b], managers[a] })

@@ -151,3 +151,11 @@ func (w *Worker) vacateImage(ctx context.Context, imageID string) error {
 	}
 	return nil
 }
+
+// findLoaded returns nil for a simulated engine, whose images no manager can inspect.
+func (w *Worker) findLoaded() func(context.Context, string) (string, error) {
+	if _, isReal := w.engine.(*engine.Engine); !isReal {
+		return nil
+	}
+	return w.cfg.FindLoaded
+}

@@ -63,6 +63,8 @@ type Config struct {
 	FetchImage func(ctx context.Context, imageID string) (io.ReadCloser, error)
 	// FetchLayers is tried before FetchImage. Its archive may lack as many of the image's lowest layers as held returns.
 	FetchLayers func(ctx context.Context, imageID string, held func(layers []string) int) (io.ReadCloser, error)
+	// FindLoaded returns the ID of the image that was loaded on a manager under a name, or "". Optional.
+	FindLoaded func(ctx context.Context, name string) (string, error)
 	// DialNode opens an HTTP/2 connection to another node, to copy a volume from it.
 	DialNode func(ctx context.Context, nodeID, addr string) (net.Conn, error)
 	// ClusterPort and GossipPort are those on which the node listens. Optional.
@@ -188,7 +190,7 @@ func New(cfg Config) (*Worker, error) {
 		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure, Sockets: cfg.Sockets,
 		TaskVolumes: w.newTaskVolumes(fileDir), NodeAddr: w.nodeAddr, Leases: w.openLeases(), DialMesh: dialMesh,
 		SendRequest: w.routeClient().Get, SaveLog: w.saveLog,
-		ImageVolumes: w.imageVolumes(), FetchMissing: w.fetchMissing(),
+		ImageVolumes: w.imageVolumes(), FetchMissing: w.fetchMissing(), FindLoaded: w.findLoaded(),
 		Offline: os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
 		Log:     cfg.Log, Registerer: cfg.Registerer,
 	}); err != nil {

@@ -46,7 +46,8 @@ const (
 	Config  Kind = "config"
 	Volume  Kind = "volume"
 	Network Kind = "network"
-	Host    Kind = "host" // of routes
+	Host    Kind = "host"  // of routes
+	Image   Kind = "image" // that was built, by its name without the tag
 )
 
 // Has reports whether the holder has a host grant. An admin of some stacks has all but Engine.
@@ -72,7 +73,7 @@ func (r Rights) MayRoute(host string) bool { return len(r.Stacks) == 0 || r.Shar
 // MaxEntries limits the stack patterns and the grants of one credential.
 const MaxEntries = 32
 
-var grantPattern = lazyregexp.New(`^[a-zA-Z0-9_.:*?-]{1,128}$`)
+var grantPattern = lazyregexp.New(`^[a-zA-Z0-9_.:/*?-]{1,128}$`)
 
 // Validate reports the first invalid field.
 func (r Rights) Validate() error {
@@ -87,15 +88,16 @@ func (r Rights) Validate() error {
 		return fmt.Errorf("grants have no effect on the role %s: remove them, or use the role deployer", r.Role)
 	}
 	for _, p := range r.Stacks {
-		if !grantPattern.MatchString(p) || strings.Contains(p, ":") {
+		if !grantPattern.MatchString(p) || strings.ContainsAny(p, ":/") {
 			return fmt.Errorf("invalid stack pattern %.60q: use letters, digits, '_', '.', '-' and the wildcards '*' and '?', one pattern at a time", p)
 		}
 	}
 	for _, g := range r.Grants {
 		kind, p, _ := strings.Cut(string(g), ":")
-		shared := slices.Contains([]Kind{Secret, Config, Volume, Network, Host}, Kind(kind)) && grantPattern.MatchString(p)
+		isOfObjects := slices.Contains([]Kind{Secret, Config, Volume, Network, Host}, Kind(kind)) && !strings.Contains(p, "/")
+		shared := (isOfObjects || Kind(kind) == Image) && grantPattern.MatchString(p)
 		if !shared && !slices.Contains(HostGrants(), g) {
-			return fmt.Errorf("invalid grant %.60q: use one of %s, or secret:, config:, volume:, network: or host: followed by a name pattern", g, HostGrants())
+			return fmt.Errorf("invalid grant %.60q: use one of %s, or secret:, config:, volume:, network:, host: or image: followed by a name pattern", g, HostGrants())
 		}
 	}
 	return nil

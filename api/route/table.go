@@ -210,6 +210,8 @@ func rpcRoutes() []Route {
 		{"GET /rpc/image/", ManagerRPC, Get, Images, nodes()},
 		{"GET /rpc/image-source/", ManagerRPC, Get, Images, nodes()},
 		{"POST /rpc/report", ManagerRPC, Update, Sessions, managers()},
+		{"POST /rpc/loaded-image", ManagerRPC, Get, Images, nodes()},
+		{"POST /rpc/image-owner", ManagerRPC, Update, Images, managers()},
 		{"POST /rpc/list-certificate", ManagerRPC, Create, Credentials, managers()},
 		{"POST /rpc/refill", ManagerRPC, Update, Cluster, managers()},
 		{"GET /rpc/index", ManagerRPC, Get, Cluster, managers()},

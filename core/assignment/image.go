@@ -48,6 +48,15 @@ type ImageSource struct {
 	Layers []string `json:"layers,omitempty"` // the image's diff IDs, lowest first
 }
 
+// LoadedImagePath takes a LoadedImage without its ID on the leader, and returns it with that.
+const LoadedImagePath = "/rpc/loaded-image"
+
+// LoadedImage is an image that a user has loaded or built on a manager.
+type LoadedImage struct {
+	Name string `json:"name"`         // as NAME:TAG
+	ID   string `json:"id,omitempty"` // empty: the name stands for what its registry has
+}
+
 // PrepullPath takes a Prepull on a node, and responds when the node has the image.
 const PrepullPath = "/rpc/prepull"
 

@@ -58,20 +58,22 @@ func (j *job) pinBases(ctx context.Context) error {
 
 // platformVariables returns those that BuildKit predefines.
 func (j *job) platformVariables(ctx context.Context) (map[string]string, error) {
-	variables := map[string]string{
-		"BUILDOS": "linux", "BUILDPLATFORM": unknown, "BUILDVARIANT": unknown,
-		"TARGETOS": "linux", "TARGETPLATFORM": unknown, "TARGETVARIANT": unknown, "TARGETSTAGE": unknown,
-	}
 	if !bytes.Contains(j.dockerfile, []byte("ARCH")) {
-		return variables, nil
+		return predefinedVariables("", ""), nil
 	}
 	engine, err := j.Client.ServerVersion(ctx)
-	variables["BUILDARCH"] = engine.Arch
-	variables["TARGETARCH"] = engine.Arch
-	if parts := strings.Split(j.options.Platform, "/"); len(parts) > 1 {
+	return predefinedVariables(engine.Arch, j.options.Platform), err
+}
+
+func predefinedVariables(architecture, platform string) map[string]string {
+	variables := map[string]string{
+		"BUILDOS": "linux", "BUILDARCH": architecture, "BUILDPLATFORM": unknown, "BUILDVARIANT": unknown,
+		"TARGETOS": "linux", "TARGETARCH": architecture, "TARGETPLATFORM": unknown, "TARGETVARIANT": unknown, "TARGETSTAGE": unknown,
+	}
+	if parts := strings.Split(platform, "/"); len(parts) > 1 {
 		variables["TARGETARCH"] = parts[1]
 	}
-	return variables, err
+	return variables
 }
 
 // choose prefers an image that was built or loaded on the engine, then the base of the running image, then the engine's copy.

@@ -36,6 +36,7 @@ type referenceReader struct {
 	stages    []string           // their names, in lower case
 
 	found []imageReference
+	names []string // of all images, also those with a digest or an ID
 	// hasUnknown means that the name of an image may be missing from found, because only the builder can expand it.
 	hasUnknown bool
 	registries []string // of all images, also pinned ones
@@ -48,6 +49,12 @@ func BaseTags(dockerfile []byte, arguments map[string]*string) (tags []string) {
 		tags = append(tags, ref.tagged)
 	}
 	return tags
+}
+
+// Sources returns all images that a build on an engine of this architecture reads. hasUnknown means that some may be missing.
+func Sources(request imagespec.BuildRequest, architecture string) (names []string, hasUnknown bool) {
+	r := readReferences(request.Dockerfile, request.Args, predefinedVariables(architecture, request.Platform))
+	return append(r.names, request.CacheFrom...), r.hasUnknown
 }
 
 // referencesOf returns the images that a Dockerfile does not pin. predefined are the variables that need no ARG.
@@ -131,6 +138,7 @@ func (r *referenceReader) add(ref imageReference) {
 	}
 	// The registry is known even if the rest of the name is not.
 	r.registries = append(r.registries, imagespec.RegistryOf(name[:strings.Index(name, "/")+1]+"image"))
+	r.names = append(r.names, name)
 	named, err := reference.ParseNormalizedNamed(name)
 	if err != nil {
 		r.hasUnknown = true

@@ -7142,13 +7142,6 @@ paths:
   /shoal/v1/certificates:
     post:
       operationId: CertificateCreate
-      parameters:
-        - description: Store it as an admin's credential. Always true for a caller
-            with a stored credential.
-          in: query
-          name: revocable
-          schema:
-            type: boolean
       requestBody:
         content:
           application/json:
@@ -7164,7 +7157,7 @@ paths:
           description: OK
         default:
           $ref: '#/components/responses/Error'
-      summary: Sign a client certificate
+      summary: Sign the client certificate of an admin
       tags:
         - credentials
       x-roles:

@@ -214,6 +214,7 @@ func (s *builderSite) deployWithoutDocker(t *testing.T) {
 	s.has(t, "blog_api", "/token", "token-of-blog")
 	s.admin.Expect(t, deploy, 0, "image blog-web is up to date", "no changes")
 	s.admin.Expect(t, "sed -i 's/build: web/build: {context: web, network: host}/' blog/compose.yaml; echo 4 >blog/web/index.html; "+deploy, 1, "grant engine")
+	s.admin.Expect(t, "cp work/compose.yaml blog; echo FROM shop-api >blog/web/Dockerfile; "+deploy, 1, "requires the grant image:shop-api")
 	s.admin.Expect(t, "shoal stack rm blog", 0)
 }
 

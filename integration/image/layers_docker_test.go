@@ -169,7 +169,7 @@ func uploads(t *testing.T, s *harness.Site) {
 	}
 }
 
-// layersArePrivate has another stack's token name the layers of a project.
+// layersArePrivate has another stack's token name the layers and the image of a project.
 func layersArePrivate(t *testing.T, owner *project, manager *lab.Host) {
 	engine := owner.site.Engines[owner.user.Host]
 	image, err := engine.ImageInspect(t.Context(), owner.stack+"-web")
@@ -196,6 +196,10 @@ func layersArePrivate(t *testing.T, owner *project, manager *lab.Host) {
 	other.run(t, post+offer(other.stack), `{"Layers":0}`)
 	other.run(t, post+offer(owner.stack), "may not deploy")
 	other.run(t, post+"upload?name=web --data-binary @partial.tar", "lacks a layer")
+
+	name := strings.TrimSpace(harness.Shoal(t, manager, "service", "inspect", "-f", "{{.Spec.TaskTemplate.ContainerSpec.Image}}", owner.stack+"_web"))
+	create := "shoal service create -d --no-resolve-image --replicas 0 --name taken --label com.docker.stack.namespace=" + other.stack
+	other.run(t, "! "+create+" "+name+" 2>&1", "requires the grant image:"+owner.stack+"-web")
 }
 
 // previewsLeaveNothing removes one of two stacks with its volumes, and waits for its images to expire.

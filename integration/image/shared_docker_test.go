@@ -16,6 +16,7 @@ func TestImages(t *testing.T) {
 	t.Parallel()
 	s := harness.FormSite(t, 3, 1)
 	s.Alone(t, "Transfer", func(t *testing.T, s *harness.Site) { transferFrom(t, s, s.Host(1)) })
+	s.Alone(t, "LoadedByHand", loadedByHand)
 	s.Alone(t, "ChangedLayers", changedLayers)
 	s.Alone(t, "Dockerfiles", dockerfiles)
 	s.Alone(t, "Uploads", uploads)
@@ -29,6 +30,26 @@ func transferFrom(t *testing.T, s *harness.Site, h *lab.Host) {
 	name := "built-on-" + h.Name
 	harness.Post(t, s.API[h], "/services/create", buildOn(t, s, h, name, 1<<10))
 	s.Converged(t, h, name, len(s.Hosts()))
+}
+
+// loadedByHand has a worker run two versions of an image that only the manager's engine has.
+func loadedByHand(t *testing.T, s *harness.Site) {
+	manager, worker := s.Host(1), s.Host(2)
+	for _, step := range [][2]string{
+		{"first", "service create --name loaded --update-monitor 100ms --constraint node.hostname==" + worker.Name + " by-hand"},
+		{"second", "service update --force loaded"},
+	} {
+		version, command := step[0], step[1]
+		dockerfile := "FROM " + harness.Image + "\nLABEL version=" + version
+		_, err := manager.RunInput(t.Context(), dockerfile, "env", "DOCKER_BUILDKIT=0", "docker", "-H", "unix://"+manager.DockerSocket(), "build", "-t", "by-hand", "-")
+		harness.Must(t, err)
+		harness.Shoal(t, manager, strings.Fields(command)...)
+		id := s.Converged(t, manager, "loaded", 1)[0].Status.ContainerStatus.ContainerID
+		if got := harness.Docker(t, manager, "inspect", "-f", "{{.Config.Labels.version}}", id); got != version {
+			t.Errorf("the worker runs the %s version, want the %s", got, version)
+		}
+	}
+	harness.Shoal(t, manager, "service", "rm", "loaded")
 }
 
 // lastCopy drains the only node that has a built image, and follows the advice of the warning.

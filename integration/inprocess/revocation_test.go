@@ -130,6 +130,7 @@ func TestARestoreOnANewHostSuspendsAccess(t *testing.T) {
 		leaver.refused("token confirm -f", "suspended")
 		pipeline.refused("stack ls", "suspended", "shoal token confirm")
 		fresh.remoteUser(t).refused(certificate+"node ls", "suspended")
+		file, keyFile = c.backup(fresh)
 	}
 	s.holderOf(s.IDToken("shoal", time.Minute, `"sub":"1","groups":["staff"]`)).refused(login, "suspended")
 	for _, token := range joinTokens {
@@ -139,8 +140,7 @@ func TestARestoreOnANewHostSuspendsAccess(t *testing.T) {
 	}
 	s.tokenOf(admin, "--role viewer newer").must("stack ls")
 
-	admin.must("token rm leaver")
-	admin.must("token confirm -f", "alice", "ci", "company")
+	harness.Contains(t, fresh.follow("Access after a restore", "y\n", "NAME", "leaver"), "alice", "Confirmed")
 	leaver.refused("node ls", "revoked")
 	pipeline.must("stack ls")
 	fresh.remoteUser(t).must(certificate + "node ls")

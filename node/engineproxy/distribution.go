@@ -43,9 +43,23 @@ func (e *Proxy) checkPinnable(ctx context.Context, name, auth string) error {
 	})
 }
 
-// CheckPinnable rejects the name of a locally built image: pinned to Docker Hub's
+// CheckPinnable rejects the name of an image that was built or loaded by hand: pinned to Docker Hub's
 // digest, the service would run an unrelated image on every node. lookUp fails unless a registry has a reference.
 func (e *Proxy) CheckPinnable(ctx context.Context, name string, lookUp func(ref string) error) error {
+	results := map[string]error{}
+	lookUpOnce := func(ref string) error {
+		if _, isKnown := results[ref]; !isKnown {
+			results[ref] = lookUp(ref)
+		}
+		return results[ref]
+	}
+	if err := e.checkNotLocal(ctx, name, lookUpOnce); err != nil || e.CheckElsewhere == nil {
+		return err
+	}
+	return e.CheckElsewhere(ctx, name, lookUpOnce)
+}
+
+func (e *Proxy) checkNotLocal(ctx context.Context, name string, lookUp func(ref string) error) error {
 	var found image.InspectResponse
 	named, err := reference.ParseNormalizedNamed(name)
 	if err != nil || e.Get(ctx, "/images/"+name+"/json", &found) != nil {

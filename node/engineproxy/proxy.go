@@ -24,6 +24,9 @@ import (
 // Proxy passes calls that are not about the cluster to the local Docker
 // Engine: streams and hijacked connections included.
 type Proxy struct {
+	// CheckElsewhere is CheckPinnable for the images of other nodes. It may be set before the first request.
+	CheckElsewhere func(ctx context.Context, name string, lookUp func(ref string) error) error
+
 	socket    string
 	transport *http.Transport
 	proxy     *httputil.ReverseProxy

@@ -44,6 +44,8 @@ type tables struct {
 	gitSources   *table[*GitSource]
 	providers    *table[*Provider]
 	usedIDTokens *table[*UsedIDToken]
+	builtImages  *table[*BuiltImage]
+	loadedImages *table[*LoadedImage]
 
 	certificates *table[*Certificate]
 	issuers      *table[*Issuer]
@@ -116,4 +118,6 @@ var kinds = []*kindInfo{
 	register(registryLoginKind(), func(t *tables) **table[*RegistryLogin] { return &t.registryLogins }),
 	register(followedTagKind(), func(t *tables) **table[*FollowedTag] { return &t.followedTags }),
 	register(keptInputsKind(), func(t *tables) **table[*KeptInputs] { return &t.keptInputs }),
+	register(builtImageKind(), func(t *tables) **table[*BuiltImage] { return &t.builtImages }),
+	register(loadedImageKind(), func(t *tables) **table[*LoadedImage] { return &t.loadedImages }),
 }

@@ -23,6 +23,8 @@ import (
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/client"
 	"github.com/docker/docker/pkg/jsonmessage"
+
+	"shoal/internal/docker/pin"
 )
 
 // Config says which engine to use.
@@ -112,6 +114,7 @@ func (e *Engine) Image(ctx context.Context, ref string) (Image, error) {
 	img := Image{ID: got.ID, Digests: got.RepoDigests, Platform: path.Join(got.Os, got.Architecture, got.Variant)}
 	img.Layers = got.RootFS.Layers
 	img.Size = got.Size
+	img.IsCopy = pin.IsCopy(got.RepoTags)
 	if got.Config != nil {
 		img.User, img.HasEntrypoint = got.Config.User, len(got.Config.Entrypoint) > 0
 		img.Volumes = slices.Sorted(maps.Keys(got.Config.Volumes))

@@ -101,6 +101,7 @@ type Image struct {
 	// image store; the containerd store lists one for every name.
 	Digests  []string
 	Platform string // OS/ARCH[/VARIANT]
+	IsCopy   bool   // it came from another node
 
 	User          string // USER[:GROUP]; empty: root
 	HasEntrypoint bool

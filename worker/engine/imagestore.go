@@ -11,6 +11,8 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/opencontainers/go-digest"
+
+	"shoal/internal/docker/pin"
 )
 
 // maxManifests bounds the memory that one archive can occupy. An image has up
@@ -18,9 +20,9 @@ import (
 const maxManifests = 64
 
 // Alias returns the name under which LoadAs keeps an image that has a different
-// ID on this engine. The reserved domain can never be a registry.
+// ID on this engine.
 func Alias(id string) string {
-	return "shoal.invalid/built:" + strings.TrimPrefix(id, "sha256:")
+	return pin.CopyRepository + ":" + strings.TrimPrefix(id, "sha256:")
 }
 
 // LoadAs loads an archive that must contain the image with this ID. Afterwards

@@ -98,6 +98,8 @@ type Config struct {
 	Fetch func(ctx context.Context, imageID string) (io.ReadCloser, error)
 	// FetchMissing is tried before Fetch, and may leave out layers that the engine has. It may be nil.
 	FetchMissing func(ctx context.Context, imageID string) (io.ReadCloser, error)
+	// FindLoaded returns the ID of the image that was loaded on a manager under a name, or "". It may be nil.
+	FindLoaded func(ctx context.Context, name string) (string, error)
 	// SaveLog is called before a container is removed. An error postpones the removal. Optional.
 	SaveLog func(ctx context.Context, containerID string) error
 	// Report is told each new status of a task, in order and from one
@@ -189,7 +191,7 @@ func New(cfg Config) (*Executor, error) {
 	}
 	return &Executor{
 		cfg: cfg, log: cfg.Log, metrics: m, tasks: map[string]*task{}, inbox: newInbox(), prepulls: make(chan func(context.Context)),
-		puller: pull.New(cfg.Engine, pull.Peers{Whole: cfg.Fetch, Missing: cfg.FetchMissing}, cfg.Log, cfg.Offline, parallelPulls),
+		puller: pull.New(cfg.Engine, pull.Peers{Whole: cfg.Fetch, Missing: cfg.FetchMissing, FindLoaded: cfg.FindLoaded}, cfg.Log, cfg.Offline, parallelPulls),
 		slots:  newSlots(), exclusiveStart: semaphore.NewWeighted(1), imageImport: semaphore.NewWeighted(1),
 	}, nil
 }

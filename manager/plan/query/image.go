@@ -56,3 +56,8 @@ func BuiltImages(v *state.View) (images []api.BuiltImage) {
 	}
 	return images
 }
+
+// Union returns the sorted names that are in either list.
+func Union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}

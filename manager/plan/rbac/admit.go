@@ -100,6 +100,7 @@ type admission struct {
 	defined       *stackspec.Spec // objects that a release creates later
 
 	references, clusterReferences func() []reference.Reference // in before
+	images                        func() []ownedImage          // in before
 }
 
 func newAdmission(v *state.View, rights access.Rights) *admission {
@@ -107,6 +108,7 @@ func newAdmission(v *state.View, rights access.Rights) *admission {
 		rights: rights, before: v, after: v,
 		references:        sync.OnceValue(func() []reference.Reference { return reference.All(v) }),
 		clusterReferences: sync.OnceValue(func() []reference.Reference { return reference.OfCluster(v) }),
+		images:            sync.OnceValue(func() []ownedImage { return ownedImages(v.Whole()) }),
 	}
 }
 

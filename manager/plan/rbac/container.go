@@ -22,6 +22,7 @@ import (
 // fails for a field of the specs that has not been considered here.
 func (a *admission) containers(spec *swarm.ServiceSpec, run *runspec.Spec) {
 	a.imageName(spec, run)
+	a.useImages(spec, run)
 	options := query.Deref(run)
 	if options.CSI != nil && !a.rights.Unrestricted() { // it gets the data of all stacks, and the secrets of classes
 		a.refuseAt("Run.CSI", "only an admin of the whole cluster may run a CSI driver")

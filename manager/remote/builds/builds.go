@@ -1,4 +1,4 @@
-// Package builds passes a client's build to the node that runs it. It stores nothing, and works on any manager.
+// Package builds passes a client's build to the node that runs it. It works on any manager.
 package builds
 
 import (
@@ -24,7 +24,9 @@ import (
 	"shoal/core/imagebuild"
 	"shoal/core/noderpc"
 	"shoal/internal/apierr"
+	"shoal/internal/docker/pin"
 	"shoal/manager/authz"
+	"shoal/manager/plan/rbac"
 	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
 )
@@ -41,7 +43,9 @@ type Server struct {
 	// Find returns the platform of a built image, or errdefs.ErrNotFound if no node has it.
 	Find func(ctx context.Context, imageID string) (swarm.Platform, error)
 	Pull func(ctx context.Context, nodeID string, image assignment.Prepull) error
-	Log  *slog.Logger
+	// Own records the stack of a built image.
+	Own func(ctx context.Context, imageID, stack string, names []string) error
+	Log *slog.Logger
 }
 
 // Serve returns an error only before the response has begun.
@@ -68,6 +72,9 @@ func (s Server) Serve(w http.ResponseWriter, r *http.Request) error {
 	}
 	builder, err := chooseBuilder(v, self, request.Stack, request.Platform)
 	if err != nil {
+		return err
+	}
+	if err := checkBases(v, rights, request, builder); err != nil {
 		return err
 	}
 	if !rights.Has(access.Engine) {
@@ -109,6 +116,12 @@ func admit(rights access.Rights, request imagespec.BuildRequest) error {
 	return nil
 }
 
+// checkBases keeps a build from reading the images of other stacks, which the builder's engine may have.
+func checkBases(v *state.View, rights access.Rights, request imagespec.BuildRequest, builder *state.Node) error {
+	refs, hasUnknown := imagebuild.Sources(request, architectureOf(builder))
+	return rbac.CheckBases(v, rights, refs, hasUnknown)
+}
+
 // withLogins adds the logins that cover the stack. As for tasks, they take precedence over the client's.
 func withLogins(v *state.View, request imagespec.BuildRequest) imagespec.BuildRequest {
 	credentials := map[string]registry.AuthConfig{}
@@ -135,7 +148,7 @@ func (s Server) start(ctx context.Context, builder *state.Node, request imagespe
 	return noderpc.Open(ctx, s.Nodes, noderpc.Request{Method: http.MethodPost, Host: builder.ID, Path: assignment.BuildPath, Stream: body})
 }
 
-// relay ends without a last event if the builder is lost, and the client then tries again.
+// relay ends without a last event if the builder or the leader is lost, and the client then tries again.
 func (s Server) relay(ctx context.Context, send func(imagespec.BuildEvent), events io.Reader, builder *state.Node, request imagespec.BuildRequest) {
 	send(imagespec.BuildEvent{Step: "on node " + builder.Description.Hostname})
 	for decoder := json.NewDecoder(events); ; {
@@ -144,12 +157,34 @@ func (s Server) relay(ctx context.Context, send func(imagespec.BuildEvent), even
 			return
 		}
 		if event.Result != nil {
+			if err := s.own(ctx, request, *event.Result); err != nil {
+				send(imagespec.BuildEvent{Step: "interrupted: " + err.Error()})
+				return
+			}
 			if err := s.keepCopy(ctx, builder, request, *event.Result); err != nil {
 				send(imagespec.BuildEvent{Warning: fmt.Sprintf("only node %s has the image until a task runs elsewhere: %v", builder.Description.Hostname, err)})
 			}
 		}
 		send(event)
 	}
+}
+
+// own leaves out the names that were pushed: their registry decides who may use them.
+func (s Server) own(ctx context.Context, request imagespec.BuildRequest, result imagespec.BuildResult) error {
+	var names []string
+	for _, name := range request.Names {
+		if _, isPushed := request.Push[name]; isPushed {
+			continue
+		}
+		names = append(names, result.Images[name])
+		if slices.Contains(request.Tags, name) {
+			names = append(names, pin.WithTag(name))
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return s.Own(ctx, result.ID, request.Stack, names)
 }
 
 // keepCopy has a manager fetch the image, so that the deploy and later rollbacks do not depend on the builder.

@@ -2,7 +2,7 @@
 // asks any manager, which finds one that has the image and passes on what that
 // one's engine says.
 //
-// Nothing is written down of who has what. Nodes that run the image have it, and
+// Nothing is written down of who has a copy. Nodes that run the image have it, and
 // the others are asked, so that one which was built, loaded or kept anywhere is
 // found, after any loss.
 package image

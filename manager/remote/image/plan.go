@@ -17,7 +17,7 @@ func needs(v *state.View, nodeID, imageID string) bool {
 		if t.Desired < taskstate.Shutdown && runs(v, t, imageID) {
 			return true
 		}
-		if next, ok := nextImage(v, t); ok && next.ImageID != "" && next.ImageID == imageID {
+		if _, ok := nextImage(v, t); ok && usesImage(v, v.Revision(t.ServiceID, v.Service(t.ServiceID).Revision), imageID) {
 			return true
 		}
 	}
@@ -25,8 +25,7 @@ func needs(v *state.View, nodeID, imageID string) bool {
 }
 
 func runs(v *state.View, t *state.Task, imageID string) bool {
-	r := v.Revision(t.ServiceID, t.Revision)
-	return r != nil && r.Run != nil && r.Run.ImageID == imageID
+	return usesImage(v, v.Revision(t.ServiceID, t.Revision), imageID)
 }
 
 // asked are the nodes that may have an image.

@@ -81,7 +81,7 @@ func usedWith(v *state.View, p *state.PersistentVolume, imageID string) bool {
 
 func hasImage(v *state.View, s *state.Service, imageID string) bool {
 	for r := range v.Revisions(s.ID) {
-		if query.Deref(r.Run).ImageID == imageID {
+		if usesImage(v, r, imageID) {
 			return true
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"shoal/internal/docker/pin"
 )
 
 // Path is where a node's door is, on its cluster listener. What follows is a
@@ -75,10 +77,14 @@ func Carries(method, path string) (id string, exec, ok bool) {
 	return c.ID, c.exec, ok && c.action != "forward" // which is not of that API
 }
 
-// imageCall reports whether a call reads an image by its id: json says whether it
-// is there, get is all of it, as docker save writes it.
+// imageCall reports whether a call reads an image: json says whether it is there, also for
+// a name; get is all of it, as docker save writes it, and needs its id.
 func imageCall(method, path string) bool {
-	return method == http.MethodGet && regexp.MustCompile(`^/images/sha256:[0-9a-f]{64}/(json|get)$`).MatchString(path)
+	name, isImage := strings.CutPrefix(path, "/images/")
+	name, isInspection := strings.CutSuffix(name, "/json")
+	isByName := isImage && isInspection && pin.HubTag(name) != ""
+	isByID := regexp.MustCompile(`^/images/sha256:[0-9a-f]{64}/(json|get)$`).MatchString(path)
+	return method == http.MethodGet && (isByID || isByName)
 }
 
 // hijacks reports whether the connection becomes a stream.

@@ -242,6 +242,7 @@ func TestCallsReachTheEngine(t *testing.T) {
 		{"GET", "/images/" + imageID + "/get", "", 200, "all of " + imageID},
 		{"DELETE", "/images/" + imageID, "", 403, "cannot be relayed"},
 		{"POST", "/images/" + imageID + "/push", "", 403, "cannot be relayed"},
+		{"GET", "/images/../containers/other/json", "", 403, "cannot be relayed"},
 		{"GET", "/images/web/get", "", 403, "cannot be relayed"},
 		{"POST", "/containers/task/logs", "", 403, "cannot be relayed"},
 		{"GET", "/containers/../images/json", "", 403, "cannot be relayed"},

@@ -23,6 +23,8 @@ type FetchFunc func(ctx context.Context, imageID string) (io.ReadCloser, error)
 type Peers struct {
 	Whole   FetchFunc
 	Missing FetchFunc // leaves out the layers that the engine has
+	// FindLoaded returns the ID of the image that was loaded on a manager under a name, or "".
+	FindLoaded func(ctx context.Context, name string) (string, error)
 }
 
 // Provide makes the image present and points config at it: a built image has a

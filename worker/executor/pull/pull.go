@@ -122,9 +122,17 @@ func (p *Puller) ensure(ctx context.Context, r Request) error {
 		return notHere(r, local)
 	case here && (r.Policy == runspec.PullNever || r.Policy == runspec.PullMissing):
 		return nil
-	case here && r.Policy == "" && p.settled(named, local):
+	}
+	if isLoaded, err := p.ensureLoaded(ctx, r, named, local); isLoaded || err != nil {
+		return err
+	}
+	if here && r.Policy == "" && p.settled(named, local) {
 		return nil
 	}
+	return p.ensurePulled(ctx, r, named, local, here)
+}
+
+func (p *Puller) ensurePulled(ctx context.Context, r Request, named reference.Named, local engine.Image, here bool) error {
 	may := here && r.Policy == "" // it may fail
 	host := reference.Domain(named)
 	if !here {
@@ -139,7 +147,7 @@ func (p *Puller) ensure(ctx context.Context, r Request) error {
 	if may {
 		_, key.verify = pin.Origin(named, local.ID, local.Digests)
 	}
-	err = p.join(ctx, key, host, may)
+	err := p.join(ctx, key, host, may)
 	switch {
 	case err == nil:
 		return nil
