@@ -56,7 +56,7 @@ func withManagerTLS(config func(root *x509.Certificate) *tls.Config, caFile stri
 	}
 }
 
-// RemoveTokensOf revokes the credentials that belong to a person, and returns their names. See access.Credential.BelongsTo.
+// RemoveTokensOf revokes the credentials and login rules of a person, and returns their names. See access.Credential.EndsWith.
 func (c *Client) RemoveTokensOf(ctx context.Context, owner string) (names []string, _ error) {
 	err := c.call(ctx, http.MethodDelete, prefix+"/tokens"+params{"owner": owner}.encode(), nil, nil, &names)
 	return names, err

@@ -64,6 +64,21 @@ func TestEndingAPersonsAccess(t *testing.T) {
 	}
 }
 
+func TestAPersonsLoginRulesEndWithTheirAccess(t *testing.T) {
+	t.Parallel()
+	s := newLoginSite(t)
+	_, login := s.create("company", "--client-id shoal")
+	s.admin.must("provider allow --claim email=boss@example.com --role admin company")
+	s.admin.must("provider allow --claim email=intern@example.com --role viewer company")
+	s.admin.must("provider allow --claim groups=ops --role deployer company")
+	s.admin.must("token rm -f --owner boss@example.com", "rule 1 of provider company")
+	s.holderOf(s.IDToken("shoal", time.Minute, `"sub":"1","email":"boss@example.com","email_verified":true`)).refused(login, "no rule")
+
+	s.person(login, "intern@example.com", `"ops"`)
+	s.admin.must("token rm -f --owner intern@example.com")
+	s.person(login, "intern@example.com", `"ops"`).must("whoami", "viewer")
+}
+
 func TestARenewedCertificateKeepsItsOwner(t *testing.T) {
 	t.Parallel()
 	admin := form(t, 1, 0).machines[0].admin(t)

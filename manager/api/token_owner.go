@@ -8,6 +8,7 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/text/plain"
 	"shoal/manager/authz"
+	"shoal/manager/controller/login"
 	"shoal/manager/plan/lineage"
 	"shoal/raftstore/state"
 )
@@ -27,13 +28,9 @@ func transferToken(v *state.View, r *http.Request, update access.UpdateRequest) 
 func (a *API) removeTokensOf(w http.ResponseWriter, r *http.Request) error {
 	owner := r.URL.Query().Get("owner")
 	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
-		changes := lineage.Revoke(v, func(c access.Credential) bool { return c.BelongsTo(owner) })
+		changes, names := login.PlanOwnerRemoval(v, owner)
 		if len(changes) == 0 {
 			return nil, outcome{}, apierr.NotFound("owner", owner)
-		}
-		var names []string
-		for _, c := range changes {
-			names = append(names, c.Name(v))
 		}
 		response, err := encode(names)
 		return changes, outcome{http.StatusOK, response}, err

@@ -16,8 +16,9 @@ import (
 	"shoal/internal/text/shellword"
 )
 
-const removeHelp = `With --owner, it lists and revokes everything that a person holds or has created, also through other credentials.
-Git sources keep running. To keep a pipeline's token, first give it another owner with 'shoal token update'.`
+const removeHelp = `With --owner, it lists and revokes everything that a person holds or has created, also through other credentials,
+and removes the login rules that name them. Git sources keep running.
+To keep a pipeline's token, first give it another owner with 'shoal token update'.`
 
 func remove(s *command.Shell) *command.Command {
 	var owner string
@@ -53,11 +54,22 @@ func removeOne(ctx context.Context, s *command.Shell, api *client.Client, name s
 }
 
 func removeOwner(ctx context.Context, s *command.Shell, api *client.Client, owner string, isConfirmed bool) error {
-	owned, err := selectRevoked(ctx, api, func(c access.Credential) bool { return c.BelongsTo(owner) })
+	providers, err := api.ListProviders(ctx)
 	if err != nil {
 		return err
 	}
-	if len(owned) == 0 {
+	rules := map[string][]int{}
+	for _, p := range providers {
+		for _, id := range p.RulesOf(owner, p.Rules) {
+			rules[p.Name] = append(rules[p.Name], id)
+			fmt.Fprintf(s.Err, "This also removes %s, which names %s.\n", access.RuleName(p.Name, id), owner)
+		}
+	}
+	owned, err := selectRevoked(ctx, api, func(c access.Credential) bool { return c.EndsWith(owner, rules) })
+	if err != nil {
+		return err
+	}
+	if len(owned) == 0 && len(rules) == 0 {
 		return fmt.Errorf("%s has no credentials: 'shoal token ls' shows the owners", owner)
 	}
 	if err := confirmRevoked(s, owned, !isConfirmed); err != nil {
@@ -69,7 +81,7 @@ func removeOwner(ctx context.Context, s *command.Shell, api *client.Client, owne
 	}
 	fmt.Fprintln(s.Out, strings.Join(names, "\n"))
 	if slices.ContainsFunc(owned, func(c access.Credential) bool { return c.Provider != "" }) {
-		fmt.Fprintln(s.Err, "A new login works until the account is disabled at its provider.")
+		fmt.Fprintln(s.Err, "If another rule matches them, a new login works until the account is disabled at its provider.")
 	}
 	if slices.ContainsFunc(owned, access.Credential.Unrestricted) {
 		fmt.Fprintln(s.Err, "An admin could also read the join tokens: replace them with 'shoal join-token --rotate manager' and 'shoal join-token --rotate worker'.")

@@ -189,3 +189,26 @@ func PlanRuleRemoval(v *state.View, name, ruleRef string) ([]state.Change, error
 	revoked := lineage.Revoke(v, func(c access.Credential) bool { return c.DependsOn(name, old.Rules[i].ID) })
 	return append(revoked, state.Put(&p)), nil
 }
+
+// PlanOwnerRemoval revokes the credentials of a person, and removes the rules that name them. It also returns the names of both.
+func PlanOwnerRemoval(v *state.View, person string) (changes []state.Change, names []string) {
+	ended := map[string][]int{} // by provider
+	for old := range v.Providers() {
+		ids := old.Spec.RulesOf(person, old.Rules)
+		if len(ids) == 0 {
+			continue
+		}
+		p := *old
+		p.Rules = slices.DeleteFunc(slices.Clone(p.Rules), func(r access.Rule) bool { return slices.Contains(ids, r.ID) })
+		changes = append(changes, state.Put(&p))
+		ended[p.Spec.Name] = ids
+		for _, id := range ids {
+			names = append(names, access.RuleName(p.Spec.Name, id))
+		}
+	}
+	revoked := lineage.Revoke(v, func(c access.Credential) bool { return c.EndsWith(person, ended) })
+	for _, c := range revoked {
+		names = append(names, c.Name(v))
+	}
+	return append(changes, revoked...), names
+}
