@@ -13,6 +13,7 @@ import (
 	"shoal/internal/net/wire"
 	"shoal/manager/api"
 	"shoal/manager/authz"
+	"shoal/manager/controller/referent"
 	"shoal/manager/plan/rbac"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
@@ -105,7 +106,7 @@ type apiStore struct {
 
 func (s apiStore) Update(ctx context.Context, plan func(*state.View) ([]state.Change, error)) error {
 	signed, said := s.signed(ctx, s.RequireSpace(admitted(authz.CallerOf(ctx), plan)))
-	err := s.LinearizableUpdate(ctx, signed)
+	err := s.LinearizableUpdate(ctx, referent.Reserving(signed))
 	note(ctx, err, err == nil || errors.Is(err, raftstore.ErrOutcomeUnknown))
 	if err == nil {
 		said()

@@ -178,13 +178,7 @@ func TestARollbackFindsItsFormerGate(t *testing.T) {
 	other := m.deployer(t, "shop", "--stack shop")
 	create := "service create -d --no-resolve-image --replicas 0 --name gate --label com.docker.stack.namespace=%s web:1"
 	owner.must(fmt.Sprintf(create, "sso"))
-	const versionOfGate = "service inspect -f {{.Version.Index}} gate"
-	unused := admin.must(versionOfGate)
 	admin.must("service create -d --no-resolve-image --replicas 0 --name wiki --route wiki.test:80,tls=off,forward_auth=gate:80/check web:1")
-	harness.WaitFor(t, "the gate to get its port, and with that its reservation", func() (string, bool) {
-		version := admin.must(versionOfGate)
-		return version, version != unused
-	})
 	admin.must("service update -d --env-add A=1 --route-rm wiki.test wiki")
 	owner.must("service rm gate")
 	other.refused(fmt.Sprintf(create, "shop"), "the name is reserved")
