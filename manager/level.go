@@ -16,6 +16,7 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
 	"shoal/manager/controller"
+	"shoal/manager/plan/control"
 	"shoal/raftstore/state"
 )
 
@@ -108,6 +109,7 @@ func planLevel(v *state.View, said []api.NodeRelease, own api.Release, now time.
 	case !all:
 	case atOnce || !c.FeatureReadyAt.IsZero() && now.Sub(c.FeatureReadyAt) >= finalizeAfter:
 		next.FeatureLevel, next.FeatureVersion, next.FeatureReadyAt = lowest, own.Version, time.Time{}
+		control.EncryptOnFinalization(c, &next)
 	case c.FeatureReadyAt.IsZero():
 		next.FeatureReadyAt = now.UTC().Round(0)
 	}

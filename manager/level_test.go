@@ -7,6 +7,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/core/assignment"
+	"shoal/manager/plan/control"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -50,6 +52,41 @@ func TestPlanLevel(t *testing.T) {
 		}
 		if got.CurrentLevel() != c.level || !got.FeatureReadyAt.Equal(c.ready) || (got.FeatureVersion == "v2") != (c.level == 2) {
 			t.Errorf("%s: level %d of %q, ready %s; want %d, %s", name, got.CurrentLevel(), got.FeatureVersion, got.FeatureReadyAt, c.level, c.ready)
+		}
+	}
+}
+
+func TestFinalizationEncryptsUnlessAUserHasDeclined(t *testing.T) {
+	const released = 5
+	switchingBack := state.Transport{Step: assignment.EncryptSend}
+	encrypted := state.Transport{Encrypt: true, Step: assignment.EncryptAll}
+	for name, c := range map[string]struct {
+		level     int
+		transport state.Transport
+		choices   []string // values of "shoal update --encrypt" before the finalization
+		want      state.Transport
+	}{
+		"no choice":            {level: released, transport: state.Transport{MTU: 1400}, want: state.Transport{Encrypt: true, MTU: 1400}},
+		"already encrypted":    {level: released, transport: encrypted, want: encrypted},
+		"declined":             {level: released, choices: []string{api.EncryptNone}},
+		"declined, then asked": {level: released, choices: []string{api.EncryptNone, api.EncryptAll}, want: state.Transport{Encrypt: true}},
+		"switching back":       {level: released, transport: switchingBack, want: switchingBack},
+		"a later upgrade":      {level: released + 1},
+	} {
+		cluster := &state.Cluster{ClusterInfo: swarm.ClusterInfo{ID: "c1"}, FeatureLevel: c.level, Transport: c.transport}
+		for _, choice := range c.choices {
+			v := statetest.View(cluster)
+			sent := api.SwarmSpec{Transport: api.Transport{Encrypt: &choice}}
+			changes, err := control.PlanSwarmUpdate(v, v.Cluster().Version.Index, sent, control.Rekeying{})
+			if err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+			cluster = changes[0].Object().(*state.Cluster)
+		}
+		changes := planLevel(statetest.View(cluster), nil, api.Release{Level: c.level + 1}, time.Now(), true)
+		got := changes[0].Object().(*state.Cluster)
+		if got.Transport != c.want || len(got.Spec.Labels) > 0 {
+			t.Errorf("%s: %+v with the labels %v, want %+v", name, got.Transport, got.Spec.Labels, c.want)
 		}
 	}
 }

@@ -112,7 +112,7 @@ func (n *Node) found(ctx context.Context, request api.InitRequest, e enroll.Enro
 	if err != nil {
 		return nil, err
 	}
-	if cluster.Transport, err = n.firstTransport(request, e.Addrs, cluster.DataPathPort); err != nil {
+	if cluster.Transport, err = n.firstTransport(request, cluster.DataPathPort); err != nil {
 		return nil, err
 	}
 	first, err := e.FirstManager(ctx, cluster, request.Availability)

@@ -5,17 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"time"
 
 	"shoal/api"
 	"shoal/core/assignment"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/net/nodeaddr"
 	"shoal/internal/net/pki"
 	"shoal/manager/plan/validate"
-	"shoal/node/address"
 	"shoal/overlay"
 	"shoal/overlay/tunnel"
 	"shoal/raftstore/state"
@@ -29,15 +26,16 @@ const (
 	probeInterval = 50 * time.Millisecond
 )
 
-// firstTransport returns the settings of a new cluster. It encrypts by default if its traffic may cross the internet.
-func (n *Node) firstTransport(request api.InitRequest, addrs address.Set, dataPathPort uint32) (state.Transport, error) {
-	advertised, _ := netip.ParseAddrPort(addrs.Advertise) // checked when it was chosen
-	isExposed := nodeaddr.IsPublic(cmp.Or(addrs.DataPath.Addr, advertised.Addr())) || addrs.BehindNAT && !addrs.DataPath.Addr.IsValid()
-	isRealHost := n.cfg.WorkerEngine == nil
-	canEncrypt := !isRealHost || tunnel.Available()
-	t, err := validate.MergeTransport(state.Transport{Encrypt: isExposed && isRealHost && canEncrypt}, request.Transport, dataPathPort)
-	if err == nil && t.Encrypt && !canEncrypt {
-		err = apierr.Precondition(`this host cannot encrypt: run "modprobe wireguard" or "modprobe tun", or pass --encrypt none`)
+// noTunnel is the obstacle of a host that has neither the kernel's WireGuard nor a TUN device.
+const noTunnel = `this host cannot encrypt its traffic to other nodes: run "modprobe wireguard" or "modprobe tun"`
+
+// firstTransport returns the settings of a new cluster, which encrypts unless the request says otherwise.
+func (n *Node) firstTransport(request api.InitRequest, dataPathPort uint32) (state.Transport, error) {
+	hasDataPlane := n.cfg.WorkerEngine == nil
+	t, err := validate.MergeTransport(state.Transport{Encrypt: hasDataPlane}, request.Transport, dataPathPort)
+	needsTunnel := t.Encrypt && hasDataPlane
+	if err == nil && needsTunnel && !tunnel.Available() {
+		err = apierr.Precondition(`%s; on a trusted network, "shoal init --encrypt none" needs neither`, noTunnel)
 	}
 	t.Step = t.Goal()
 	return t, err
@@ -68,6 +66,9 @@ func (n *Node) confirmDataPath(ctx context.Context, m *member, warn func([]strin
 	}
 	obstacle := fmt.Sprintf("no manager responds on port %d/udp, which carries container traffic: "+
 		"allow that port to the managers, in firewalls and security groups", port)
+	if usesTunnel && !tunnel.Available() {
+		obstacle = noTunnel
+	}
 	// If no probe arrives either, a firewall may be dropping only the probes.
 	isCertain := usesTunnel || receives
 	if !isCertain || m.role() == pki.RoleManager {

@@ -36,7 +36,6 @@ const (
 	SnapshotFailed     Kind = "snapshot.failed"
 	PathBroken         Kind = "network.broken"
 	GitFailing         Kind = "git.failing"
-	ClearText          Kind = "network.unencrypted"
 
 	DeployRegressed   Kind = "deploy.regressed"
 	RollbackFailed    Kind = "rollback.failed"

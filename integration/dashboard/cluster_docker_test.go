@@ -36,7 +36,7 @@ func newCluster(t *testing.T) *cluster {
 	for _, h := range c.managers {
 		harness.Must(t, h.StartDaemon(ctx, "--ui-addr", net.JoinHostPort(h.Addr, uiPort)))
 		if h == first {
-			c.shoal(h, "init", "--advertise-addr", h.Addr)
+			harness.Must(t, l.InitCluster(ctx, h, "--advertise-addr", h.Addr))
 			continue
 		}
 		token := c.shoal(first, "join-token", "-q", "manager")

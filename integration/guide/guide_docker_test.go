@@ -29,7 +29,7 @@ func TestGuides(t *testing.T) {
 		harness.StartDaemon(t, h)
 	}
 	first := s.Host(1)
-	harness.Shoal(t, first, "init", "--advertise-addr", first.Addr)
+	harness.Must(t, s.InitCluster(t.Context(), first, "--advertise-addr", first.Addr))
 	token := strings.TrimSpace(harness.Shoal(t, first, "join-token", "--quiet", "manager"))
 	for _, h := range s.Hosts()[1:3] {
 		harness.Shoal(t, h, "join", "--token", token, first.Addr)

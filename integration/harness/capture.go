@@ -14,14 +14,14 @@ import (
 	"shoal/integration/lab"
 )
 
-// Capture watches the links of all hosts. stop returns how many packets passed, and how many of them contained text.
-func (s *Site) Capture(t testing.TB, text string) (stop func() (packets, readable int64)) {
+// Capture watches one link of each host. stop returns how many packets passed, and how many of them contained text.
+func Capture(t testing.TB, hosts []*lab.Host, link, text string) (stop func() (packets, readable int64)) {
 	t.Helper()
 	var all, matches atomic.Int64
 	var readers sync.WaitGroup
 	var sockets []*os.File
-	for _, h := range s.Hosts() {
-		socket := packetSocket(t, h)
+	for _, h := range hosts {
+		socket := packetSocket(t, h, link)
 		sockets = append(sockets, socket)
 		readers.Go(func() {
 			packet := make([]byte, 1<<16)
@@ -46,12 +46,12 @@ func (s *Site) Capture(t testing.TB, text string) (stop func() (packets, readabl
 	}
 }
 
-func packetSocket(t testing.TB, h *lab.Host) *os.File {
+func packetSocket(t testing.TB, h *lab.Host, name string) *os.File {
 	t.Helper()
 	everything := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_ALL))
 	var fd int
 	Must(t, HostNamespace(h).Do(func() error {
-		link, err := net.InterfaceByName("eth0")
+		link, err := net.InterfaceByName(name)
 		if err != nil {
 			return err
 		}

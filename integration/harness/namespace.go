@@ -31,10 +31,8 @@ const AttemptTime = 1500 * time.Millisecond
 // At joins an address and a port.
 func At(addr string, port int) string { return net.JoinHostPort(addr, strconv.Itoa(port)) }
 
-// HostNamespace returns the namespace of a host whose engine runs.
-func HostNamespace(h *lab.Host) Namespace {
-	return Namespace(fmt.Sprintf("/proc/%d/ns/net", h.Engine().PID()))
-}
+// HostNamespace returns the namespace of a host that has power.
+func HostNamespace(h *lab.Host) Namespace { return Namespace(h.NetNamespace()) }
 
 // ContainerNamespace returns the namespace of a container on h.
 func (s *Site) ContainerNamespace(t testing.TB, h *lab.Host, name string) Namespace {

@@ -73,7 +73,7 @@ func TestBuiltImageReachesRealEngines(t *testing.T) {
 	for _, h := range s.Hosts() {
 		harness.Must(t, h.StartDaemon(t.Context()))
 	}
-	harness.Shoal(t, first, "init", "--advertise-addr", first.Addr)
+	harness.Must(t, s.InitCluster(t.Context(), first, "--advertise-addr", first.Addr))
 	join := func(h, via *lab.Host, role string) {
 		t.Helper()
 		harness.Shoal(t, h, "join", "--token", harness.Shoal(t, via, "join-token", "-q", role), "--advertise-addr", h.Addr, net.JoinHostPort(via.Addr, lab.ClusterPort))

@@ -140,7 +140,7 @@ func TestAddDistantManagers(t *testing.T) {
 	t.Parallel()
 	r := rent(t, []server{{}, {}, {}}, noSSHConfig)
 	r.hosts[0].succeeds(widePrivateNetwork + "\n" + plainNftables)
-	r.laptop.succeeds("shoal cluster create root@h1")
+	r.laptop.succeeds("shoal cluster create --encrypt none root@h1")
 
 	const dryRun = "shoal node add --dry-run root@h2"
 	r.hosts[1].succeeds("ip route add 172.30.0.0/16 dev eth0")

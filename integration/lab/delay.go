@@ -46,7 +46,7 @@ func (h *Host) Delay(ctx context.Context, d time.Duration) (stop func(), err err
 }
 
 func (h *Host) bindDelayQueue() (nfqueue.Conn, error) {
-	namespace, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", h.tree.Pid))
+	namespace, err := os.Open(h.NetNamespace())
 	if err != nil {
 		return nfqueue.Conn{}, err
 	}

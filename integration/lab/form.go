@@ -22,6 +22,17 @@ func Managers(n int) int {
 	}
 }
 
+// InitCluster runs shoal init on a host. Labs opt out of encryption: without the kernel's WireGuard, it costs
+// CPU time that all labs share, and a stopped daemon stops its host's traffic.
+func (l *Lab) InitCluster(ctx context.Context, h *Host, flags ...string) error {
+	args := append([]string{"init"}, flags...)
+	if !l.cfg.DefaultEncryption {
+		args = append(args, "--encrypt", "none")
+	}
+	_, err := h.Shoal(ctx, args...)
+	return err
+}
+
 // FormShoal starts a daemon on every host and makes them one cluster: the
 // first managers hosts are managers, h1 the one that starts it.
 func (l *Lab) FormShoal(ctx context.Context, managers int, daemonArgs ...string) error {
@@ -33,7 +44,7 @@ func (l *Lab) FormShoal(ctx context.Context, managers int, daemonArgs ...string)
 		return err
 	}
 	first := l.hosts[0]
-	if _, err := first.Shoal(ctx, "init", "--advertise-addr", first.Addr); err != nil {
+	if err := l.InitCluster(ctx, first, "--advertise-addr", first.Addr); err != nil {
 		return err
 	}
 	return l.joinAll(managers, func(h *Host, role string) error {

@@ -45,6 +45,9 @@ func (h *Host) DockerSocket() string { return filepath.Join(h.Dir, "docker.sock"
 // Inside the host the default path /run/shoal/shoal.sock leads to it as well.
 func (h *Host) ShoalSocket() string { return filepath.Join(h.Dir, "shoal.sock") }
 
+// NetNamespace is the path of the network namespace of a host that has power.
+func (h *Host) NetNamespace() string { return fmt.Sprintf("/proc/%d/ns/net", h.tree.Pid) }
+
 // StateDir is where the daemon keeps its state.
 func (h *Host) StateDir() string { return filepath.Join(h.Dir, "shoal") }
 

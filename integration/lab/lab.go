@@ -39,6 +39,8 @@ type Config struct {
 	Hosts int
 	// Shoal is the absolute path of the shoal binary that StartDaemon runs.
 	Shoal string
+	// DefaultEncryption makes InitCluster leave the encryption to that binary's default.
+	DefaultEncryption bool
 	// EngineArgs are more arguments for every dockerd.
 	EngineArgs []string
 	// PerHost configures h1, h2 and so on. A shorter list is repeated, so a

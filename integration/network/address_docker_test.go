@@ -25,7 +25,7 @@ func TestNodesGetOtherAddresses(t *testing.T) {
 		harness.Must(t, h.StartDaemon(t.Context(), "--metrics-addr", net.JoinHostPort("0.0.0.0", harness.MetricsPort), "--listen-addr", "eth0", "--advertise-addr", "eth0"))
 	}
 	via := s.Host(1)
-	harness.Shoal(t, via, "init")
+	harness.Must(t, s.InitCluster(t.Context(), via))
 	for i, h := range s.Hosts()[1:] {
 		role := []string{"manager", "manager", "worker"}[i]
 		harness.Shoal(t, h, "join", "--token", harness.Shoal(t, via, "join-token", "-q", role), net.JoinHostPort(via.Addr, lab.ClusterPort))

@@ -28,7 +28,7 @@ func TestDataPathAddr(t *testing.T) {
 		harness.Must(t, err)
 		harness.Must(t, h.StartDaemon(t.Context()))
 	}
-	harness.Shoal(t, first, "init", "--advertise-addr", first.Addr, "--data-path-addr", "203.0.113.1")
+	harness.Must(t, s.InitCluster(t.Context(), first, "--advertise-addr", first.Addr, "--data-path-addr", "203.0.113.1"))
 	harness.Docker(t, second, "swarm", "join", "--token", harness.Shoal(t, first, "join-token", "-q", "worker"),
 		"--advertise-addr", second.Addr, "--data-path-addr", "data0", net.JoinHostPort(first.Addr, lab.ClusterPort))
 	harness.Docker(t, first, "network", "create", "-d", "overlay", "plain")

@@ -23,7 +23,7 @@ func TestAddressFamilies(t *testing.T) {
 	for _, h := range s.Hosts() {
 		harness.StartDaemon(t, h)
 	}
-	harness.Shoal(t, manager, "init", "--advertise-addr", manager.Addr6)
+	harness.Must(t, s.InitCluster(t.Context(), manager, "--advertise-addr", manager.Addr6))
 	harness.Shoal(t, onlyV6, "join", "--token", harness.Shoal(t, manager, "join-token", "-q", "worker"), "["+manager.Addr6+"]:2377")
 	s.mustJoin(t, dual) // through the manager's IPv4 address
 	harness.Contains(t, harness.Shoal(t, manager, "node", "inspect", "-f", "{{.Status.Addr}}", dual.Name), dual.Addr6)

@@ -23,7 +23,7 @@ func TestExplicitAddressChanges(t *testing.T) {
 	for _, h := range s.Hosts() {
 		harness.Must(t, h.StartDaemon(t.Context()))
 	}
-	harness.Shoal(t, manager, "init", "--advertise-addr", manager.Addr)
+	harness.Must(t, s.InitCluster(t.Context(), manager, "--advertise-addr", manager.Addr))
 	harness.Shoal(t, worker, "join", "--advertise-addr", worker.Addr, "--token", harness.Shoal(t, manager, "join-token", "-q", "worker"), manager.Addr)
 	s.CreateService(t, "web", "--mode global --publish 8080:8080 --hostname {{.Node.Hostname}}")
 	awaitMesh(t, s)

@@ -112,7 +112,7 @@ func (s natSite) deployEverywhere(t *testing.T) {
 // It returns how many packets between the hosts showed the requests.
 func (s natSite) reachAll(t *testing.T, hosts ...*lab.Host) (readable int64) {
 	t.Helper()
-	stop := s.Capture(t, clearPayload)
+	stop := harness.Capture(t, s.Hosts(), "eth0", clearPayload)
 	for _, from := range hosts {
 		task := s.TaskNamespace(t, from, "g_web")
 		for _, to := range hosts {

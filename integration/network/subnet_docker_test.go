@@ -34,7 +34,7 @@ func TestSubnetsAvoidHostNetworks(t *testing.T) {
 	if out, code := harness.ExitCode(t, manager, "init", "--advertise-addr", manager.Addr, "--mesh-pool", "10.253.0.0/16"); code == 0 || !strings.Contains(out, "overlaps with this host's network 10.253.0.0/24") {
 		t.Fatalf("init with an overlapping mesh pool: exit %d: %s", code, out)
 	}
-	harness.Shoal(t, manager, "init", "--advertise-addr", manager.Addr)
+	harness.Must(t, s.InitCluster(t.Context(), manager, "--advertise-addr", manager.Addr))
 	harness.Shoal(t, worker, "join", "--token", harness.Shoal(t, manager, "join-token", "-q", "worker"), "--advertise-addr", worker.Addr, manager.Addr+":2377")
 	s.AwaitReady(t, manager, 2)
 

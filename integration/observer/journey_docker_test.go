@@ -15,6 +15,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/internal/test/tiertest"
+	"shoal/overlay"
 )
 
 const (
@@ -33,6 +34,7 @@ var journeySteps = []struct {
 	{name: "Install", take: (*journey).install},
 	{name: "CreateCluster", take: (*journey).createCluster},
 	{name: "Deploy", take: (*journey).deploy},
+	{name: "Capture", take: (*journey).capture, minHosts: 3},
 	{name: "ScaleDatabase", take: (*journey).scaleDatabase},
 	{name: "BadRelease", take: (*journey).badRelease},
 	{name: "BadMigration", take: (*journey).badMigration},
@@ -110,6 +112,31 @@ func (j *journey) deploy(t *testing.T) {
 	}
 	j.awaitPage(t, shopDomain, "no products") // the certificate can follow the deploy
 	harness.Contains(t, j.judge(t, "shoal deploy shop", j.shop.startTraffic(t, j.hosts)), "no changes")
+}
+
+// capture sends a request through every proxy, two of which pass it to another host. The same capture must read it
+// inside the tunnel, and on the hosts' links when a client sends it without TLS.
+func (j *journey) capture(t *testing.T) {
+	marker := rand.Text()
+	countReadable := func(c *client, link string) int64 {
+		stop := harness.Capture(t, j.hosts, link, marker)
+		for _, h := range j.hosts {
+			_, err := c.fetch(t.Context(), target{proxy: h, host: shopDomain}, "/?marker="+marker, nil)
+			harness.Must(t, err)
+		}
+		_, readable := stop()
+		return readable
+	}
+	stop := harness.Capture(t, j.hosts, "eth0", marker)
+	harness.WaitFor(t, "the request inside the tunnel", func() (string, bool) {
+		return "no packet has it", countReadable(j.shop.client, overlay.TunnelLink) > 0
+	})
+	if packets, readable := stop(); packets == 0 || readable > 0 {
+		t.Errorf("%d of %d packets between the hosts show the request", readable, packets)
+	}
+	harness.WaitFor(t, "a request without TLS on the hosts' links", func() (string, bool) {
+		return "no packet has it", countReadable(newClient(0), "eth0") > 0
+	})
 }
 
 // scaleDatabase is a mistake.

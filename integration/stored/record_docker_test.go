@@ -70,7 +70,7 @@ func newRecorder(t *testing.T, release Release) *recorder {
 	if release.Level >= levelTeams {
 		engine = "newest" // for the CSI driver
 	}
-	r.Site = harness.NewSiteOf(t, lab.Config{Hosts: 2, Shoal: r.program, PerHost: []lab.HostConfig{{Engine: engine}}})
+	r.Site = harness.NewSiteOf(t, lab.Config{Hosts: 2, Shoal: r.program, DefaultEncryption: true, PerHost: []lab.HostConfig{{Engine: engine}}})
 	r.manager = r.Host(1)
 	r.worker = r.Host(2)
 	for _, name := range []string{"expected/api", "repository"} {

@@ -126,7 +126,7 @@ func (d *migration) formBesideSwarm(t *testing.T) {
 		listen := net.JoinHostPort(h.Addr, "2378")
 		harness.Must(t, h.StartDaemon(t.Context(), "--gossip-port", "7948", "--listen-addr", listen))
 		if h == h1 {
-			harness.Shoal(t, h, "init", "--advertise-addr", h.Addr, "--data-path-port", "4790", "--default-addr-pool", "10.224.0.0/12")
+			harness.Must(t, d.InitCluster(t.Context(), h, "--advertise-addr", h.Addr, "--data-path-port", "4790", "--default-addr-pool", "10.224.0.0/12"))
 			continue
 		}
 		harness.Shoal(t, h, "join", "--token", harness.Shoal(t, h1, "join-token", "-q", "worker"), "--advertise-addr", h.Addr, net.JoinHostPort(h1.Addr, "2378"))

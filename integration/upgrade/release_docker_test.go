@@ -57,7 +57,7 @@ func newReleasedCluster(t *testing.T, version string, hosts, managers int, perHo
 		installed: filepath.Join(t.TempDir(), "shoal"), upgraded: map[*lab.Host]bool{}, objects: map[string]any{},
 	}
 	harness.Must(t, os.Symlink(u.released, u.installed))
-	u.Site = harness.NewSiteOf(t, lab.Config{Hosts: hosts, Shoal: u.installed, PerHost: perHost})
+	u.Site = harness.NewSiteOf(t, lab.Config{Hosts: hosts, Shoal: u.installed, DefaultEncryption: true, PerHost: perHost})
 	u.managers = u.Hosts()[:managers]
 	u.worker = u.Host(hosts)
 	harness.Must(t, u.FormShoal(t.Context(), managers))
@@ -130,6 +130,11 @@ func (u *upgrade) finalize() {
 	u.t.Helper()
 	harness.Contains(u.t, u.cli(u.current, u.Host(1), "cluster finalize"), fmt.Sprint("feature level ", api.FeatureLevel))
 	u.isFinalized = true
+	harness.WaitFor(u.t, "the switch to the tunnel to end", func() (string, bool) {
+		var cluster api.Swarm
+		u.request(u.Host(1), http.MethodGet, "/swarm", "", &cluster)
+		return "nodes are still switching", !cluster.SwitchingEncryption
+	})
 }
 
 // startTimes lists the running containers of hosts with their start times.

@@ -61,6 +61,7 @@ func TestRollingUpgrade(t *testing.T) {
 			u.restart(h, u.current)
 		}
 		u.finalize()
+		u.team.admin.Expect(t, "shoal status", 0, "all traffic between nodes is encrypted")
 		u.checkPhase("finalized", last)
 	})
 

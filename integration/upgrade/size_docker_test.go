@@ -92,6 +92,7 @@ func (c *largeCluster) upgradeAll() {
 		})
 	}
 	c.AwaitReady(c.t, c.manager(), len(c.Hosts()))
+	harness.Shoal(c.t, c.manager(), "update", "--encrypt", "none") // all hosts would encrypt in user space, on one machine
 	c.finalize()
 }
 

@@ -51,7 +51,7 @@ func newCluster(t testing.TB) *cluster {
 	c := &cluster{Lab: l, peer: l.Host(1), guest: l.Host(2), manager: l.Host(1)}
 	harness.Must(t, c.peer.StartEngine(ctx))
 	harness.Must(t, c.peer.StartDaemon(ctx))
-	c.shoal(t, "init --advertise-addr %s", c.peer.Addr)
+	harness.Must(t, l.InitCluster(t.Context(), c.peer, "--advertise-addr", c.peer.Addr))
 
 	began := time.Now()
 	machine, err := labvm.Start(ctx, c.guest)

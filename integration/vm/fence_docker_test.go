@@ -73,7 +73,8 @@ func newTwoGuests(t *testing.T) (first, second *cluster) {
 		harness.Must(t, h.StartEngine(ctx))
 		harness.Must(t, h.StartDaemon(ctx))
 	}
-	first.shoal(t, "init --dispatcher-heartbeat 15s --advertise-addr %s", leader.Addr) // two emulators miss shorter ones
+	// Two emulators miss shorter heartbeats.
+	harness.Must(t, l.InitCluster(t.Context(), leader, "--dispatcher-heartbeat", "15s", "--advertise-addr", leader.Addr))
 	for _, h := range l.Hosts()[1:3] {
 		harness.Shoal(t, h, "join", "--token", first.shoal(t, "join-token -q manager"), leader.Addr)
 	}

@@ -33,7 +33,7 @@ func TestMigrationKeepsUDPClientsWithIPVS(t *testing.T) {
 	harness.Must(t, err)
 	harness.EngineDocker(t, h, strings.Fields("service create -q --no-resolve-image --name echo --hostname echo "+
 		"-e UDP_ADDR=:7000 -p 7000:7000/udp "+harness.Image)...)
-	harness.Shoal(t, h, "init", "--advertise-addr", h.Addr, "--data-path-port", "4790", "--default-addr-pool", "10.224.0.0/12")
+	harness.Must(t, l.InitCluster(t.Context(), h, "--advertise-addr", h.Addr, "--data-path-port", "4790", "--default-addr-pool", "10.224.0.0/12"))
 	await(t, "the node to be ready", func() error { return contains("Ready")(h.Shoal(ctx, "node", "ls")) })
 	client := harness.Outside.StartUDP(t, harness.At(h.Addr, 7000))
 	defer func() {

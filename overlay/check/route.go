@@ -10,7 +10,6 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"shoal/api"
-	"shoal/internal/net/nodeaddr"
 	overlaylink "shoal/overlay/link"
 	"shoal/overlay/tunnel"
 )
@@ -31,10 +30,10 @@ func addresses(o Options) (found []api.Finding) {
 		return []api.Finding{{Check: "routes", Level: api.Warn, Detail: err.Error(), Remedy: "run this as root"}}
 	}
 	found = clashes(routes, o)
-	if (o.BehindNAT || nodeaddr.IsPublic(o.Advertise)) && !tunnel.Available() {
+	if !tunnel.Available() {
 		found = append(found, api.Finding{
-			Check: "encryption", Level: api.Warn, Detail: "this host has a public address, but cannot encrypt its traffic to other nodes",
-			Remedy: `run "modprobe wireguard" or "modprobe tun", and then "shoal update --encrypt all" on a manager`,
+			Check: "encryption", Level: api.Warn, Detail: "this host cannot encrypt its traffic to other nodes",
+			Remedy: `run "modprobe wireguard" or "modprobe tun"`,
 		})
 	}
 	if o.BehindNAT {

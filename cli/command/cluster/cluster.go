@@ -62,7 +62,7 @@ func clusterFinalizeCommand(s *command.Shell) *command.Command {
 				return err
 			}
 			fmt.Fprintf(s.Out, "The cluster uses feature level %d.\n", f.Level)
-			return nil
+			return reportEncryption(ctx, s, api)
 		}),
 	}
 }

@@ -37,7 +37,7 @@ func clusterCreateCommand(s *command.Shell) *command.Command {
 		setup.ACMEEmail = text
 		return nil
 	}, "address", "acme-email", "Order certificates with this contact, and accept the authority's terms")
-	f.Choice(&setup.Encrypt, "encrypt", "Traffic between nodes to encrypt", api.EncryptAll, api.EncryptNone).Def("all, unless the hosts share a private network")
+	f.Choice(&setup.Encrypt, "encrypt", "Traffic between nodes to encrypt", api.EncryptAll, api.EncryptNone).Def(api.EncryptAll)
 	f.Choice(&managers, "managers", "Number of managers", "1", "3", "5").Def("3 from three hosts, 5 from seven")
 	return &command.Command{
 		Name: "create", Operands: "[OPTIONS] [USER@]HOST[:PORT]...", Short: "Create a cluster on hosts that you reach with SSH",

@@ -57,7 +57,7 @@ func InitCommand(s *command.Shell) *command.Command {
 	f.Toggle(&c.force, "force-new-cluster", "Recover from quorum loss (same as 'shoal recover')")
 	f.Toggle(&c.autolock, "autolock", "Require an unlock key to restart a manager")
 	f.Add(&command.Integer{P: &c.dataPort, Min: 1024, Max: 49151}, "port", "data-path-port", "UDP port for data path traffic (1024 to 49151)").Def("4789")
-	c.transport.add(f, "all with a public or translated address")
+	c.transport.add(f, api.EncryptAll)
 	f.Func(c.pools.Set, "cidr", "default-addr-pool", "Address pool for overlay networks, repeatable (format: CIDR)")
 	f.Add(&command.Integer{P: &c.poolSize, Min: 1, Max: 29}, "bits", "default-addr-pool-mask-length", "Prefix length of subnets allocated from the address pools").Def("24")
 	f.Func(c.mesh.Set, "cidr", "mesh-pool", "Address pool for the routing mesh, one /24 per node (format: CIDR)").Def("10.252.0.0/14")
@@ -104,10 +104,11 @@ func runInit(ctx context.Context, s *command.Shell, m *memberFlags, c *clusterFl
 		}
 	}
 	reportPreflight(ctx, s, apiClient)
-	fmt.Fprintf(s.Out, "Swarm initialized: current node (%s) is now a manager.\n\n", id)
+	fmt.Fprintf(s.Out, "Swarm initialized: current node (%s) is now a manager.\n", id)
 	if err := reportEncryption(ctx, s, apiClient); err != nil {
 		return err
 	}
+	fmt.Fprintln(s.Out)
 	if err := printJoin(ctx, s, apiClient, id, "worker", ""); err != nil && !errors.Is(err, errNoManager) {
 		return err
 	}

@@ -64,14 +64,18 @@ func awaitEncryption(ctx context.Context, s *command.Shell, apiClient *client.Cl
 		"responds and its tunnel works: 'shoal problems' names the node and the port", switchWait)
 }
 
-// reportEncryption tells the user of a new cluster whether its traffic is encrypted.
+// reportEncryption tells the user of a new or finalized cluster whether its traffic is encrypted.
 func reportEncryption(ctx context.Context, s *command.Shell, apiClient *client.Client) error {
 	stored, err := apiClient.InspectSwarm(ctx)
 	if err != nil {
 		return err
 	}
-	if stored.Spec.Encrypt != nil {
-		fmt.Fprint(s.Out, "All traffic between nodes is encrypted.\n\n")
+	switch {
+	case stored.Spec.Encrypt == nil:
+	case stored.SwitchingEncryption:
+		fmt.Fprintln(s.Out, "Nodes start to encrypt their traffic once the tunnel works between them; 'shoal problems' names a closed port.")
+	default:
+		fmt.Fprintln(s.Out, "All traffic between nodes is encrypted.")
 	}
 	return nil
 }

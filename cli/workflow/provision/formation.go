@@ -125,12 +125,7 @@ func (f *formation) readSettings(ctx context.Context) error {
 }
 
 // encryption returns the value of --encrypt for init.
-func (f *formation) encryption() string {
-	if f.setup.Encrypt == "" && plan.CrossesNetworks(f.placed) {
-		return api.EncryptAll
-	}
-	return cmp.Or(f.setup.Encrypt, api.EncryptNone)
-}
+func (f *formation) encryption() string { return cmp.Or(f.setup.Encrypt, api.EncryptAll) }
 
 // apply installs what is missing, chooses addresses and roles, and joins the new hosts.
 func (f *formation) apply(ctx context.Context) error {
@@ -186,7 +181,6 @@ func (f *formation) place(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	planned := f.encryption()
 	for i, p := range placed {
 		switch {
 		case p.Role() == f.placed[i].Role():
@@ -197,9 +191,6 @@ func (f *formation) place(ctx context.Context) error {
 		}
 	}
 	f.placed = placed
-	if f.manager == nil && f.encryption() != planned {
-		fmt.Fprintf(f.shell.Out, "Encryption of traffic between nodes: %s instead\n", f.encryption())
-	}
 	f.chooseElectionTimeout(paths)
 	return f.checkEncryption()
 }

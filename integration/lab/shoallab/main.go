@@ -108,7 +108,7 @@ func up(ctx context.Context, dir string, args []string, w io.Writer) error {
 		return err
 	}
 	start := time.Now()
-	config := lab.Config{Dir: dir, Hosts: *n, PerHost: perHost(), Shoal: bin, Detach: true}
+	config := lab.Config{Dir: dir, Hosts: *n, PerHost: perHost(), Shoal: bin, DefaultEncryption: true, Detach: true}
 	if *form == "ssh" {
 		return upWithSSH(ctx, config, w)
 	}

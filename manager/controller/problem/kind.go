@@ -37,7 +37,6 @@ func clusterKinds() []kind {
 		{name: notify.ManagerFailing, find: divergedManagers, severity: warning, state: "failing", check: "nodes"},
 		{name: notify.DiskFull, find: fullDisks, severity: warning, state: "nearly full", check: "nodes"},
 		{name: notify.PathBroken, find: brokenPaths, severity: critical, state: "network broken", check: "nodes"},
-		{name: notify.ClearText, find: clearText, severity: warning, state: "unencrypted", check: "nodes"},
 		{name: notify.IngressFailing, find: failingProxies, severity: warning, state: "proxy failing", check: "routes"},
 		{name: notify.ServiceCrashing, find: crashingServices, severity: critical, state: "crashing", check: "services"},
 		{name: notify.ServiceDown, find: downServices, severity: critical, state: "down", check: "services"},

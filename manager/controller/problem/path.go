@@ -6,9 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/api"
 	"shoal/core/assignment"
-	"shoal/internal/net/nodeaddr"
 	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
@@ -79,28 +77,4 @@ func brokenPath(v *state.View, n *state.Node, paths []query.SilentPath) conditio
 func list(names []string) string {
 	distinct := slices.Compact(slices.Sorted(slices.Values(names)))
 	return strings.Join(query.Bounded(distinct), ", ")
-}
-
-// clearText finds a cluster whose container traffic may cross the internet without encryption.
-func clearText(f facts) []condition {
-	var public []string
-	for n := range f.view.Nodes() {
-		if nodeaddr.IsPublic(n.DataAddr()) {
-			public = append(public, query.NodeName(f.view, n.ID))
-		}
-	}
-	transport := query.Deref(f.view.Cluster()).Transport
-	if len(public) < 2 || transport.Step >= assignment.EncryptSend {
-		return nil
-	}
-	c := condition{
-		key: "cleartext", object: api.ProblemObject{Type: api.ObjectCluster, Name: "cluster"}, grace: pathGrace,
-		summary: "nodes exchange unencrypted traffic between public addresses",
-		cause:   "requests to routes and published ports, and overlay traffic, can be read between " + list(public),
-		fix:     "shoal update --encrypt all",
-	}
-	if transport.Encrypt {
-		c.fix = `the switch waits until the tunnel works between all nodes; "shoal doctor" tests each path`
-	}
-	return []condition{c}
 }

@@ -20,10 +20,6 @@ func (c *cluster) paths(_ context.Context, n *state.Node) (assignment.PathReport
 	return assignment.PathReport{NoVXLAN: now.unheard[n.ID], NoFullSize: now.noFullSize[n.ID]}, nil
 }
 
-func nodeAt(id, addr string) *state.Node {
-	return statetest.Node(id, func(n *state.Node) { n.Addr = addr + ":2377" })
-}
-
 func pathScenarios() []scenario {
 	return []scenario{{
 		name: "path", kind: notify.PathBroken, check: "nodes", audience: "all", delay: 45 * time.Second, needsLevel4: true,
@@ -32,14 +28,6 @@ func pathScenarios() []scenario {
 			c.report(func(r *reports) { r.unheard = map[string][]string{"n2": {"n1"}} })
 		},
 		obscure: silenceNodes, repair: resetReports,
-	}, {
-		name: "clear text", kind: notify.ClearText, check: "nodes", audience: "all", delay: 45 * time.Second, needsLevel4: true,
-		raise: putting(nodeAt("n1", "203.0.113.1"), nodeAt("n2", "198.51.100.1")),
-		repair: func(c *cluster) {
-			encrypted := *c.View().Cluster()
-			encrypted.Transport = state.Transport{Encrypt: true, Step: assignment.EncryptAll}
-			c.Put(&encrypted)
-		},
 	}}
 }
 

@@ -3,16 +3,25 @@ package control
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/core/assignment"
 	"shoal/internal/apierr"
 	"shoal/manager/plan/query"
 	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
+)
+
+const (
+	// encryptionLevel is the feature level from which clear text is always a user's choice.
+	encryptionLevel = 6
+	// choiceLabel records that choice below that level, where no new field can be stored.
+	choiceLabel = "shoal.encrypt"
 )
 
 // setTransport applies the settings of the traffic between nodes to c, unless a node or a route could not follow.
@@ -29,13 +38,38 @@ func setTransport(v *state.View, c *state.Cluster, sent api.SwarmSpec) (err erro
 			return err
 		}
 	}
+	if sent.Encrypt != nil && !v.HasLevel(encryptionLevel) {
+		recordChoice(c)
+	}
 	if old.Encrypt && !c.Transport.Encrypt {
 		return checkClearText(v)
 	}
-	if c.Transport == old {
-		return nil
-	}
 	return nil
+}
+
+// recordChoice keeps an explicit --encrypt none until the upgrade is finalized.
+func recordChoice(c *state.Cluster) {
+	labels := map[string]string{}
+	maps.Copy(labels, c.Spec.Labels)
+	delete(labels, choiceLabel)
+	if !c.Transport.Encrypt {
+		labels[choiceLabel] = api.EncryptNone
+	}
+	c.Spec.Labels = labels
+}
+
+// EncryptOnFinalization starts the switch to the tunnel if next is the first state of a cluster at encryptionLevel,
+// unless a user has chosen clear text.
+func EncryptOnFinalization(previous, next *state.Cluster) {
+	reachesLevel := previous.CurrentLevel() < encryptionLevel && next.CurrentLevel() >= encryptionLevel
+	if !reachesLevel {
+		return
+	}
+	isSwitchingBack := !next.Transport.Encrypt && next.Transport.Step != assignment.EncryptNone
+	hasChosenNone := isSwitchingBack || next.Spec.Labels[choiceLabel] == api.EncryptNone
+	next.Transport.Encrypt = next.Transport.Encrypt || !hasChosenNone
+	next.Spec.Labels = maps.Clone(next.Spec.Labels)
+	delete(next.Spec.Labels, choiceLabel)
 }
 
 // checkClearText refuses to turn encryption off while something depends on it.

@@ -242,11 +242,6 @@ func (p Placement) IsTranslated() bool {
 	return p.Member == nil && p.Addr.IsValid() && !slices.Contains(p.ownAddrs(), p.Addr)
 }
 
-// CrossesNetworks reports whether traffic between the hosts leaves their private network.
-func CrossesNetworks(placed []Placement) bool {
-	return slices.ContainsFunc(placed, func(p Placement) bool { return !p.Addr.IsValid() || nodeaddr.IsPublic(p.Addr) || p.IsTranslated() })
-}
-
 // Role describes the placement, as in "manager at 192.0.2.1".
 func (p Placement) Role() string {
 	role := "worker"

@@ -52,38 +52,37 @@ func TestAddresses(t *testing.T) {
 		return func(from, to Host, at netip.Addr) bool { return at.String() != addr && Guess(from, to, at) }
 	}
 	for name, c := range map[string]struct {
-		hosts   []string
-		reach   Reach
-		want    string
-		crosses bool
+		hosts []string
+		reach Reach
+		want  string
 	}{
 		"shared private network": {
-			[]string{"192.0.2.1/24 10.1.0.1/24 via 192.0.2.1", "192.0.2.2/24 10.1.0.2/24"}, Guess, "manager at 10.1.0.1; worker at 10.1.0.2", false,
+			[]string{"192.0.2.1/24 10.1.0.1/24 via 192.0.2.1", "192.0.2.2/24 10.1.0.2/24"}, Guess, "manager at 10.1.0.1; worker at 10.1.0.2",
 		},
 		"equal subnets in two places": {
 			[]string{"192.0.2.1/24 10.1.0.1/24", "198.51.100.2/24 10.1.0.2/24"},
-			func(_, _ Host, at netip.Addr) bool { return !at.IsPrivate() }, "manager at 192.0.2.1; worker at 198.51.100.2", true,
+			func(_, _ Host, at netip.Addr) bool { return !at.IsPrivate() }, "manager at 192.0.2.1; worker at 198.51.100.2",
 		},
 		"routed private network": {
 			[]string{"192.0.2.1/32 10.1.0.1/32", "192.0.2.2/32 10.1.0.2/32"},
-			func(_, _ Host, _ netip.Addr) bool { return true }, "manager at 10.1.0.1; worker at 10.1.0.2", false,
+			func(_, _ Host, _ netip.Addr) bool { return true }, "manager at 10.1.0.1; worker at 10.1.0.2",
 		},
 		"public, translated and two homes": {
-			internet(), Guess, "worker without inbound ports; manager at 192.0.2.1; worker at 198.51.100.2 (1:1 NAT); worker without inbound ports", true,
+			internet(), Guess, "worker without inbound ports; manager at 192.0.2.1; worker at 198.51.100.2 (1:1 NAT); worker without inbound ports",
 		},
 		"a router that forwards only port 22": {
-			[]string{"192.168.1.2/24 via 203.0.113.3", "192.0.2.1/24"}, blocked("203.0.113.3"), "worker without inbound ports; manager at 192.0.2.1", true,
+			[]string{"192.168.1.2/24 via 203.0.113.3", "192.0.2.1/24"}, blocked("203.0.113.3"), "worker without inbound ports; manager at 192.0.2.1",
 		},
-		"one cloud host":    {[]string{"172.31.0.5/20 via 198.51.100.2"}, Guess, "manager at 198.51.100.2 (1:1 NAT)", true},
-		"one local machine": {[]string{"10.0.2.15/24 via 127.0.0.1"}, Guess, "manager at 10.0.2.15", false},
-		"dual stack":        {[]string{"2001:db8::1/64 192.0.2.1/24", "2001:db8::2/64 192.0.2.2/24"}, Guess, "manager at 192.0.2.1; worker at 192.0.2.2", true},
-		"one lacks IPv4":    {[]string{"2001:db8::1/64 192.0.2.1/24", "2001:db8::2/64"}, Guess, "manager at 2001:db8::1; worker at 2001:db8::2", true},
-		"an IPv6 cluster":   {[]string{"192.0.2.2/24 2001:db8::2/64", "2001:db8::1/64 manager"}, Guess, "worker at 2001:db8::2; manager at 2001:db8::1", true},
+		"one cloud host":    {[]string{"172.31.0.5/20 via 198.51.100.2"}, Guess, "manager at 198.51.100.2 (1:1 NAT)"},
+		"one local machine": {[]string{"10.0.2.15/24 via 127.0.0.1"}, Guess, "manager at 10.0.2.15"},
+		"dual stack":        {[]string{"2001:db8::1/64 192.0.2.1/24", "2001:db8::2/64 192.0.2.2/24"}, Guess, "manager at 192.0.2.1; worker at 192.0.2.2"},
+		"one lacks IPv4":    {[]string{"2001:db8::1/64 192.0.2.1/24", "2001:db8::2/64"}, Guess, "manager at 2001:db8::1; worker at 2001:db8::2"},
+		"an IPv6 cluster":   {[]string{"192.0.2.2/24 2001:db8::2/64", "2001:db8::1/64 manager"}, Guess, "worker at 2001:db8::2; manager at 2001:db8::1"},
 		"chosen": {
-			[]string{"10.1.0.1/24 10.2.0.1/24 advertise 10.2.0.1", "10.1.0.2/24"}, Guess, "manager at 10.2.0.1; worker at 10.1.0.2", false,
+			[]string{"10.1.0.1/24 10.2.0.1/24 advertise 10.2.0.1", "10.1.0.2/24"}, Guess, "manager at 10.2.0.1; worker at 10.1.0.2",
 		},
-		"chosen but blocked": {[]string{"10.1.0.1/24", "10.1.0.2/24 advertise 10.1.0.2"}, blocked("10.1.0.2"), "h2: port 2377/tcp is unreachable at 10.1.0.2 from h1", false},
-		"nobody reachable":   {[]string{"192.168.1.2/24", "192.168.2.2/24"}, Guess, "h1: port 2377/tcp is unreachable at 192.168.1.2 from h2", false},
+		"chosen but blocked": {[]string{"10.1.0.1/24", "10.1.0.2/24 advertise 10.1.0.2"}, blocked("10.1.0.2"), "h2: port 2377/tcp is unreachable at 10.1.0.2 from h1"},
+		"nobody reachable":   {[]string{"192.168.1.2/24", "192.168.2.2/24"}, Guess, "h1: port 2377/tcp is unreachable at 192.168.1.2 from h2"},
 	} {
 		placed, err := Place(hostsOf(c.hosts...), c.reach, Roles{})
 		var roles []string
@@ -91,8 +90,8 @@ func TestAddresses(t *testing.T) {
 			roles = append(roles, p.Role())
 		}
 		isRefusal := err != nil && strings.Contains(err.Error(), c.want)
-		if got := strings.Join(roles, "; "); got != c.want && !isRefusal || CrossesNetworks(placed) != c.crosses {
-			t.Errorf("%s: got %q, %v; crosses networks: %t", name, got, err, CrossesNetworks(placed))
+		if got := strings.Join(roles, "; "); got != c.want && !isRefusal {
+			t.Errorf("%s: got %q, %v", name, got, err)
 		}
 	}
 }
