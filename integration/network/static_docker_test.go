@@ -133,13 +133,23 @@ networks: {lan: {external: true}, front: {external: true}}
 	harness.Contains(t, harness.Docker(t, h1, "inspect", "-f", "{{.NetworkSettings.Networks.lan.NetworkID}}", s.ContainerOf(t, h1, "client")), id)
 	harness.Contains(t, harness.Docker(t, h2, "network", "inspect", "-f", "{{.Id}} {{.Driver}} {{.Scope}}", "lan"), id+" macvlan swarm")
 
+	harness.Shoal(t, h1, strings.Fields("network create -d macvlan --scope swarm --subnet 192.168.78.0/24 --ip-range 192.168.78.16/30 -o parent=eth0 shared")...)
+	s.CreateService(t, "everywhere", "--mode global --network shared")
+	s.Converged(t, h1, "everywhere", 3)
+	var assigned []string
+	for _, h := range s.Hosts() {
+		assigned = append(assigned, s.TaskNamespace(t, h, "everywhere").Addrs(t, "eth0")...)
+	}
+	harness.Contains(t, fmt.Sprint(assigned), "192.168.78.17", "192.168.78.18", "192.168.78.19")
+	s.TaskNamespace(t, h1, "everywhere").Reaches(t, harness.At(assigned[1], 8080), "to "+assigned[0])
+
 	harness.Docker(t, h1, "service", "create", "-d", "--name", "lost", "--network", "lan", "--constraint", "node.hostname==h3", harness.Image)
 	harness.WaitFor(t, "the missing configuration to be reported", func() (string, bool) {
 		out := harness.Docker(t, h1, "service", "ps", "--no-trunc", "lost")
 		return out, strings.Contains(out, "needs the config-only network cfg")
 	})
-	harness.Docker(t, h1, "service", "rm", "lost", "client", "bridged", "default", "mixed", "mv_dns")
-	harness.Docker(t, h1, "network", "rm", "lan", "local", "front")
+	harness.Docker(t, h1, "service", "rm", "lost", "client", "bridged", "default", "mixed", "mv_dns", "everywhere")
+	harness.Docker(t, h1, "network", "rm", "lan", "local", "front", "shared")
 	harness.WaitFor(t, "the engine's networks to be removed", func() (string, bool) {
 		out, err := h1.Docker(t.Context(), "network", "ls")
 		return out, err == nil && !strings.Contains(out, ".shoal-")

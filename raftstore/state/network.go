@@ -23,7 +23,7 @@ type Network struct {
 	// NodeLocal means that each node has its own instance of the network, with a
 	// driver such as macvlan. It has no VNI and no Pools.
 	NodeLocal bool `json:",omitempty"`
-	// LocalPools are the subnets of a NodeLocal network, which each engine manages.
+	// LocalPools are the subnets of a NodeLocal network. Only those of a bridge are managed by each engine.
 	LocalPools []network.IPAMConfig `json:",omitempty"`
 }
 

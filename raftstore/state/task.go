@@ -208,7 +208,7 @@ func (v *View) TasksPending() iter.Seq[*Task] {
 type TaskNetwork struct {
 	NetworkID string
 	Addrs     []netip.Prefix `json:",omitempty"` // with the length of their subnets
-	// NodeLocal is that of the network. Addrs then has only static addresses, at full length.
+	// NodeLocal is that of the network. Addrs then lacks what an engine assigns, and static addresses have full length.
 	NodeLocal bool `json:",omitempty"`
 }
 

@@ -66,7 +66,7 @@ func mayBeShared(t assignment.Task, m mount.Mount) bool {
 	return m.Source != "" && !tasktemplate.RefersTo(m.Source, ".Node", ".Task.ID", ".Task.Name")
 }
 
-// sharedAddress names a static address on the hosts' own network, which a replacement may have.
+// sharedAddress names an address on the hosts' own network, which a replacement may have.
 func sharedAddress(t assignment.Task) string {
 	i := slices.IndexFunc(t.Networks, func(n assignment.TaskNetwork) bool { return n.Local != nil && len(n.Addrs) > 0 })
 	if i < 0 {

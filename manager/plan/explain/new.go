@@ -26,10 +26,10 @@ func explainNew(v *state.View, t *state.Task, why *finding) {
 			why.fix("shoal service update --network-rm " + id + " " + r.Spec.Name)
 			continue
 		}
-		if n.NodeLocal {
+		all, free := allocator.Room(v, n)
+		if n.NodeLocal && all == 0 { // each engine assigns them
 			continue
 		}
-		all, free := allocator.Room(v, n)
 		why.Evidence = append(why.Evidence, fmt.Sprintf("network %s has %d addresses, %d of them free", n.Spec.Name, all, free))
 		if free == 0 && len(why.Fixes) == 0 {
 			why.fix("scale down services on network " + n.Spec.Name + ", or move them to a larger one: shoal network create --subnet CIDR NETWORK, then shoal service update --network-add NETWORK SERVICE")

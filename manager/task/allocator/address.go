@@ -57,6 +57,11 @@ func (s space) special(a netip.Addr) bool {
 	return a == subnet.Addr() || a.Is4() && a == highest(subnet)
 }
 
+// isAssignable reports whether the pool itself has no use for an address.
+func (s space) isAssignable(a netip.Addr) bool {
+	return !s.special(a) && a != s.pool.Gateway && !slices.Contains(s.pool.Reserved, a)
+}
+
 // usable is how many addresses the space can give.
 func (s space) usable() uint64 {
 	subnet := s.pool.Subnet.Masked()
@@ -87,7 +92,7 @@ func highest(subnet netip.Prefix) netip.Addr {
 // on the network gets one address of each.
 func families(n *state.Network) (families [][]space) {
 	var v4, v6 []space
-	for _, p := range n.Pools {
+	for _, p := range poolsOf(n) {
 		if p.Subnet.Addr().Is4() {
 			v4 = append(v4, spaceOf(p))
 		} else {
@@ -167,7 +172,8 @@ func (g *giver) free(family []space, start uint64) iter.Seq[netip.Prefix] {
 		for _, s := range family {
 			for i := range s.size {
 				a := s.at((start + i) & (s.size - 1))
-				if !s.special(a) && !g.addrs[a] && !g.reserved[a] && !g.view.AddrUsed(a) && !yield(netip.PrefixFrom(a, s.pool.Subnet.Bits())) {
+				isFree := s.isAssignable(a) && !g.addrs[a] && !g.reserved[a] && !g.view.AddrUsed(a)
+				if isFree && !yield(netip.PrefixFrom(a, s.pool.Subnet.Bits())) {
 					return
 				}
 			}

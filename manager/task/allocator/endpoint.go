@@ -127,6 +127,9 @@ func noNetwork(id string) error {
 // onNetwork gives s an address of each family of a network, those that it has
 // before others. full is the family that has none left.
 func (g *giver) onNetwork(s *state.Service, n *state.Network) (vips []swarm.EndpointVirtualIP, full []space) {
+	if n.NodeLocal {
+		return nil, nil
+	}
 	for _, family := range families(n) {
 		a, ok := held(s, n.ID, family)
 		if !ok {

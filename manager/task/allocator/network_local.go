@@ -1,8 +1,9 @@
 package allocator
 
 import (
-	"cmp"
 	"maps"
+	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/network"
@@ -36,6 +37,11 @@ func checkLocal(r *network.CreateRequest) error {
 	if configFrom(r) != "" {
 		return nil
 	}
+	isOnLAN := r.Driver != "bridge" && r.Options["parent"] != ""
+	if isOnLAN && len(requestedPools(r)) == 0 {
+		return apierr.At("IPAM", apierr.Invalid("a %s network needs a subnet, or every node would assign the same addresses: "+
+			"set --subnet and --ip-range, or ipam.config in a compose file", r.Driver))
+	}
 	if err := network.ValidateIPAM(r.IPAM, true); err != nil {
 		return apierr.Invalid("%s", strings.ReplaceAll(err.Error(), "config:\n", "config: "))
 	}
@@ -58,15 +64,60 @@ func newLocalNetwork(id string, r *network.CreateRequest) (*state.Network, error
 
 func localWarnings(r *network.CreateRequest) (warnings []string) {
 	from, pools := configFrom(r), requestedPools(r)
-	switch {
-	case from != "" && (len(pools)+len(r.Options) > 0 || r.Internal || enabled(r.EnableIPv6, false)):
+	if from != "" && (len(pools)+len(r.Options) > 0 || r.Internal || enabled(r.EnableIPv6, false)) {
 		warnings = append(warnings, "subnets, options, --internal and --ipv6 have no effect: they come from the config-only network "+from+" on each node")
-	case from == "" && r.Driver != "bridge" && len(pools) > 0:
-		warnings = append(warnings, "each node assigns addresses from "+cmp.Or(pools[0].IPRange, pools[0].Subnet)+
-			" independently, so tasks on two nodes can get the same one: use static addresses, or --config-from with a range per node")
 	}
 	if r.Attachable {
 		warnings = append(warnings, "only services can attach to a swarm-scoped "+r.Driver+" network; standalone containers cannot")
 	}
 	return warnings
+}
+
+// poolsOf returns the pools that tasks get addresses from. Those of a macvlan or ipvlan network are shared by all
+// nodes. A bridge is private to its node, and only each engine knows the pools of a config-only network.
+func poolsOf(n *state.Network) (pools []state.Pool) {
+	if !n.NodeLocal {
+		return n.Pools
+	}
+	if n.DriverState.Name == "bridge" || n.Spec.ConfigFrom != nil {
+		return nil
+	}
+	for _, c := range n.LocalPools {
+		if p := localPool(c); p.Subnet.Addr().Is4() || p.Subnet.IsValid() && n.Spec.IPv6Enabled {
+			pools = append(pools, p)
+		}
+	}
+	return pools
+}
+
+// localPool reads a pool that checkLocal has accepted. What is absent stays zero.
+func localPool(c network.IPAMConfig) (p state.Pool) {
+	p.Subnet, _ = netip.ParsePrefix(c.Subnet)
+	p.Range, _ = netip.ParsePrefix(c.IPRange)
+	p.Gateway, _ = netip.ParseAddr(c.Gateway)
+	for _, text := range c.AuxAddress {
+		if a, err := netip.ParseAddr(text); err == nil {
+			p.Reserved = append(p.Reserved, a)
+		}
+	}
+	if p.Subnet.IsValid() && !p.Gateway.IsValid() { // the engine takes the first usable address of the range
+		p.Gateway = spaceOf(p).first
+		if p.Gateway == p.Subnet.Masked().Addr() {
+			p.Gateway = p.Gateway.Next()
+		}
+	}
+	return p
+}
+
+// localStart is where to look for an address of a node-local network. Like the engine, it prefers the lowest, since
+// the LAN may use higher ones. It skips those that engines may have assigned themselves to tasks that still run.
+func localStart(v *state.View, n *state.Network) (start uint64) {
+	// An engine that replaces tasks start-first uses two addresses for each; the subnet and the gateway take two more.
+	const perTask = 4
+	for t := range v.TasksOfNetwork(n.ID) {
+		if slices.ContainsFunc(t.Networks, func(on state.TaskNetwork) bool { return on.NetworkID == n.ID && len(on.Addrs) == 0 }) {
+			start += perTask
+		}
+	}
+	return start
 }

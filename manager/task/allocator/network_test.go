@@ -301,7 +301,7 @@ func TestSettingsWithoutEffectAreWarnings(t *testing.T) {
 	r.Driver = "macvlan"
 	n = made(t, v, "x", r)
 	got = strings.Join(allocator.NetworkWarnings(n, r, nil), "\n")
-	if !n.NodeLocal || n.VNI != 0 || len(n.Pools) > 0 || !strings.Contains(got, "two nodes can get the same") {
+	if !n.NodeLocal || n.VNI != 0 || len(n.Pools) > 0 || strings.Contains(got, "subnet") {
 		t.Errorf("macvlan network %+v, warnings %q", n, got)
 	}
 }

@@ -225,6 +225,10 @@ func (p *planner) network(t *state.Task, id string, static []runspec.Address) (a
 		return at, false
 	}
 	at.Addrs, at.NodeLocal = staticOn(n, static), n.NodeLocal
+	first := start(t.ID, id)
+	if n.NodeLocal {
+		first = localStart(p.view, n)
+	}
 	for _, family := range families(n) {
 		if slices.ContainsFunc(at.Addrs, func(a netip.Prefix) bool { return a.Addr().Is4() == family[0].first.Is4() }) {
 			continue
@@ -233,7 +237,7 @@ func (p *planner) network(t *state.Task, id string, static []runspec.Address) (a
 			p.short[id] = text
 			return at, false
 		}
-		a, ok := p.give.address(family, start(t.ID, id), taskCandidates)
+		a, ok := p.give.address(family, first, taskCandidates)
 		if !ok {
 			p.give.takeBack(at.Addrs)
 			p.short[id] = p.give.exhausted(n, family).Error()

@@ -64,7 +64,7 @@ func checkAssignable(n *state.Network, a netip.Addr) error {
 	switch p := n.Pools[i]; {
 	case !p.Subnet.Contains(a):
 		return fmt.Errorf("outside the subnet %s; choose an address in it, or create the network with another subnet", p.Subnet)
-	case spaceOf(p).special(a), a == p.Gateway, slices.Contains(p.Reserved, a):
+	case !spaceOf(p).isAssignable(a):
 		return fmt.Errorf("reserved as the network, gateway, broadcast or an auxiliary address of %s; choose another address", p.Subnet)
 	}
 	return nil
