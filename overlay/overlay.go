@@ -160,6 +160,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	g.Go(func() error { return p.keepFirewall(ctx, rules) })
 	g.Go(func() error { return p.parts.filter.ResetFlows(ctx) })
 	g.Go(func() error { return p.parts.filter.ResetUDPFlows(ctx) })
+	g.Go(func() error { return p.parts.source.Run(ctx) })
 	g.Go(func() error { return p.parts.names.Run(ctx) })
 	g.Go(func() error { return p.parts.holder.Run(ctx) })
 	g.Go(func() error { return p.parts.paths.Probe(ctx, p.steer) })

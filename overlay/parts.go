@@ -17,16 +17,18 @@ import (
 	"shoal/overlay/link"
 	"shoal/overlay/peerpath"
 	"shoal/overlay/sandbox"
+	"shoal/overlay/source"
 	"shoal/overlay/tunnel"
 )
 
-// parts are the four that do the work, in the order that is safe: what keeps
+// parts do the work, in the order that is safe: what keeps
 // packets out comes before the devices that they come in by, the way to an
 // endpoint before the rules that send something there.
 type parts struct {
 	cfg    Config
 	links  *link.Links
 	filter *filter.Filter
+	source *source.Filter
 	tunnel *tunnel.Tunnel
 	names  *dns.Server
 	namer  *namer
@@ -76,7 +78,10 @@ func newParts(cfg Config) (*parts, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &parts{cfg: cfg, links: links, filter: rules, tunnel: tunnel.New(cfg.Log), names: names, namer: &namer{}, holder: holder}, nil
+	return &parts{
+		cfg: cfg, links: links, filter: rules, source: source.New(cfg.Log), tunnel: tunnel.New(cfg.Log),
+		names: names, namer: &namer{}, holder: holder,
+	}, nil
 }
 
 // apply brings a fabric into effect.
@@ -91,6 +96,7 @@ func (p *parts) apply(k assignment.Known, starting []hold.Task) (f finding, err 
 	p.owners = policyOwners(k, p.owners)
 	at.owners = p.owners
 	w := plan(k, at)
+	p.source.Set(w.source)
 	names := p.namer.table(k, p.cfg.NodeID)
 	guard := guarding(p.last, w.filter)
 	if !p.began { // an earlier process has left devices and rules: they serve on
@@ -242,9 +248,11 @@ func (p *parts) audit() (f finding, err error) {
 	p.waiting = len(links.Waiting) > 0
 	repaired, ingressErr := sandbox.Repair()
 	f.repaired = append(f.repaired, repaired...)
+	repaired, sourceErr := p.source.Audit()
+	f.repaired = append(f.repaired, repaired...)
 	f.local, f.mtu = underlay(p.addr)
 	p.subnets = nil
-	return f, errors.Join(filterErr, tunnelErr, linkErr, ingressErr)
+	return f, errors.Join(filterErr, tunnelErr, linkErr, ingressErr, sourceErr)
 }
 
 func (p *parts) close(log *slog.Logger) {

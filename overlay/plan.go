@@ -12,6 +12,7 @@ import (
 	"shoal/overlay/hold"
 	"shoal/overlay/link"
 	"shoal/overlay/peerpath"
+	"shoal/overlay/source"
 	"shoal/overlay/tunnel"
 )
 
@@ -37,6 +38,7 @@ type facts struct {
 type wants struct {
 	link   link.Want
 	filter filter.Want
+	source source.Want
 	tunnel *tunnel.Want // nil: nothing is encrypted
 	hold   hold.Targets
 
@@ -76,6 +78,7 @@ type joined struct {
 	network        assignment.Network
 	bridge, device string
 	mtu            int
+	isConfined     bool
 }
 
 // carries reports whether the MTU of the network allows the family of an address.
@@ -112,6 +115,7 @@ func plan(k assignment.Known, f facts) wants {
 	p.startingTasks()
 	p.stalePeers(endpoints)
 	p.policies(endpoints)
+	p.sources()
 	p.w.filter.Known, p.w.filter.Local = distinct(p.w.filter.Known), distinct(p.w.filter.Local)
 	return p.w
 }

@@ -60,6 +60,9 @@ func (p *planner) policies(endpoints []assignment.Endpoint) {
 		for _, on := range e.Networks {
 			peer := netpolicy.Peer{Service: s.Name, Stack: s.Stack, Labels: s.Labels}
 			peers[on.NetworkID] = append(peers[on.NetworkID], policyPeer{peer, on.Addrs})
+			if s.Policy != nil {
+				p.confine(on.NetworkID)
+			}
 		}
 		if e.NodeID == p.nodeID && s.Policy != nil {
 			local = append(local, e)

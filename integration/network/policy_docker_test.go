@@ -36,6 +36,7 @@ func networkPolicy(t *testing.T, s *harness.Site, _ harness.Namespace) {
 	p.user.Expect(t, "shoal stack export data >export.yaml && "+deploy+"export.yaml data", 0, "no changes")
 	t.Run("names", p.names)
 	t.Run("matrix", p.matrix)
+	t.Run("sources", p.sources)
 	t.Run("affinity", p.affinity)
 	t.Run("changes", p.changes)
 }

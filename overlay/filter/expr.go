@@ -147,6 +147,11 @@ func toThisHost() []expr.Any {
 	return []expr.Any{&expr.Fib{Register: reg, FlagDADDR: true, ResultADDRTYPE: true}, cmp(expr.CmpOpEq, binaryutil.NativeEndian.PutUint32(unix.RTN_LOCAL))}
 }
 
+// sourceIsElsewhere is for packets whose source has no route through the link on which they arrived.
+func sourceIsElsewhere() []expr.Any {
+	return []expr.Any{&expr.Fib{Register: reg, FlagSADDR: true, FlagIIF: true, ResultOIF: true}, cmp(expr.CmpOpEq, make([]byte, 4))}
+}
+
 // protoAndPort puts the protocol and the destination port into reg, as the key
 // of the published ports.
 func protoAndPort() []expr.Any {

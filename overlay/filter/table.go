@@ -200,6 +200,7 @@ func (b *batch) guard(w Want) {
 	}
 	// Masquerading would give a container's VXLAN frames the address of a peer.
 	pre(proto(unix.IPPROTO_UDP), dport(uint16(w.Port)), iifOurs(), vni, in(b.sets[setVNIs]), drop())
+	pre(iifPrefix(ingressPrefix), sourceIsElsewhere(), drop())
 	v4, v6 := families()[0], families()[1]
 	// IPv6 VIPs are local addresses for every interface; IPv4 VIPs only for their bridge.
 	pre(isFamily(v6), []expr.Any{daddr(v6, reg)}, in(b.sets[setAllVIPs6]), linkAndDestination(v6), notIn(b.sets[v6.vipSet]), drop())

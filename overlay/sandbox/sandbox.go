@@ -1,6 +1,6 @@
 // Package sandbox configures what the Docker Engine cannot in the network
 // namespace of a running container: the ingress interface of the routing mesh,
-// and the MTU and MAC address of an existing interface.
+// and the MTU, MAC address and alias of an existing interface.
 //
 // It keeps no state. Everything that it creates is removed with the namespace.
 package sandbox
@@ -119,17 +119,46 @@ func (s *Sandbox) SetLink(addr netip.Addr, mtu int, mac net.HardwareAddr) error 
 	return nil
 }
 
+// SetHostAlias sets the alias of the host end of the interface that has addr, if that is a veth pair.
+func (s *Sandbox) SetHostAlias(addr netip.Addr, alias string) error {
+	link, err := s.linkWith(addr)
+	if err != nil || link.Type() != "veth" {
+		return err
+	}
+	peer, err := s.hostEnd(link)
+	if err == nil && peer.Attrs().Alias != alias {
+		err = netlink.LinkSetAlias(peer, alias)
+	}
+	if err != nil {
+		return fmt.Errorf("record the addresses of %s: %w", link.Attrs().Name, err)
+	}
+	return nil
+}
+
 // setMTU changes both ends of a veth pair.
 func (s *Sandbox) setMTU(link netlink.Link, mtu int) error {
-	peer, err := netlink.LinkByIndex(link.Attrs().ParentIndex)
+	peer, err := s.hostEnd(link)
 	if err != nil {
 		return err
 	}
-	// A container with NET_ADMIN can create a pair whose index names another host interface.
-	if peer.Type() != "veth" || peer.Attrs().ParentIndex != link.Attrs().Index {
-		return errors.New("its peer is not on the host")
-	}
 	return errors.Join(netlink.LinkSetMTU(peer, mtu), s.nl.LinkSetMTU(link, mtu))
+}
+
+func (s *Sandbox) hostEnd(link netlink.Link) (netlink.Link, error) {
+	peer, err := netlink.LinkByIndex(link.Attrs().ParentIndex)
+	if err != nil {
+		return nil, err
+	}
+	namespace, err := netlink.GetNetNsIdByFd(int(s.ns))
+	if err != nil {
+		return nil, err
+	}
+	// A container with NET_ADMIN can create a pair whose index names another host interface.
+	leadsHere := peer.Attrs().NetNsID == namespace && peer.Attrs().ParentIndex == link.Attrs().Index
+	if peer.Type() != "veth" || !leadsHere {
+		return nil, errors.New("its peer is not on the host")
+	}
+	return peer, nil
 }
 
 func (s *Sandbox) linkWith(addr netip.Addr) (netlink.Link, error) {

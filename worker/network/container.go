@@ -16,6 +16,7 @@ import (
 	"shoal/internal/wakeup"
 	"shoal/overlay"
 	"shoal/overlay/sandbox"
+	"shoal/overlay/source"
 	"shoal/worker/engine"
 )
 
@@ -87,7 +88,7 @@ func (n *Network) ingress(k assignment.Known, t assignment.Task, c *engine.Conta
 	return in
 }
 
-// inSandbox corrects the container's overlay interfaces and then calls f. The
+// inSandbox corrects the container's overlay interfaces, records their addresses and then calls f. The
 // engine cannot change the MTU of a network, and from 28.0 to 29.2 it ignores
 // the MAC address in network connect.
 func (n *Network) inSandbox(k assignment.Known, c *engine.Container, f func(*sandbox.Sandbox) error) error {
@@ -101,18 +102,26 @@ func (n *Network) inSandbox(k assignment.Known, c *engine.Container, f func(*san
 	}
 	defer s.Close()
 	for _, cn := range k.Networks {
-		onNetwork := func(a netip.Addr) bool {
-			return a.Is4() && slices.ContainsFunc(cn.Pools, func(p assignment.Pool) bool { return p.Subnet.Contains(a) })
-		}
-		if i := slices.IndexFunc(addrs, onNetwork); i >= 0 {
-			mac := overlay.EndpointMAC(addrs[i])
-			err = errors.Join(err, s.SetLink(addrs[i], n.spec(cn, k).MTU, mac[:]))
+		if own := addrsOn(cn, addrs); len(own) > 0 && own[0].Is4() {
+			mac := overlay.EndpointMAC(own[0])
+			err = errors.Join(err, s.SetLink(own[0], n.spec(cn, k).MTU, mac[:]), s.SetHostAlias(own[0], source.Alias(mac[:], own)))
 		}
 	}
 	if err = errors.Join(err, f(s)); err != nil && s.Exited() {
 		return fmt.Errorf("container %s has exited: %w", c.Name, errdefs.ErrUnavailable)
 	}
 	return err
+}
+
+// addrsOn returns those of addrs that are in a network's subnets, IPv4 first.
+func addrsOn(cn assignment.Network, addrs []netip.Addr) (on []netip.Addr) {
+	for _, a := range addrs {
+		if slices.ContainsFunc(cn.Pools, func(p assignment.Pool) bool { return p.Subnet.Contains(a) }) {
+			on = append(on, a)
+		}
+	}
+	slices.SortFunc(on, netip.Addr.Compare)
+	return on
 }
 
 // SetTasks records the settings of this node's tasks that the data plane needs.
