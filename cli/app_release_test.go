@@ -131,8 +131,8 @@ func TestAppDiffMasksEveryFormat(t *testing.T) {
 	f.canned["GET "+shopRelease+"/drift"] = []any{undo}
 	f.canned["POST "+shopRelease+"/rollback"] = []any{appspec.Result{Plan: &undo}}
 	for _, output := range []string{"-o table", "-o json", "-o yaml", "--format json"} {
-		f.expectApp(t, "diff shop --exit-code "+output, 2, "db://u:(hidden)@db")
-		f.expectApp(t, "rollback shop --dry-run=server "+output, 0, "db://u:(hidden)@db", "WARNING: the new revision overwrites")
+		f.expectApp(t, "diff shop --exit-code --show-values "+output, 2, "db://u:(hidden)@db")
+		f.expectApp(t, "rollback shop --dry-run=server "+output, 0, "(hidden)", "WARNING: the new revision overwrites")
 	}
 	f.fail["POST "+shopRelease+"/rollback"] = "invalid value " + shopPassword
 	f.expectApp(t, "rollback shop 1", 1, "invalid value (hidden)")

@@ -11,7 +11,7 @@ type Role string
 
 // The roles.
 const (
-	Viewer   Role = "viewer"   // reads everything except credentials and environment values
+	Viewer   Role = "viewer"   // reads everything except credentials and the fields that can hold passwords
 	Deployer Role = "deployer" // also manages workloads, but cannot gain access to hosts
 	Admin    Role = "admin"
 )

@@ -75,7 +75,7 @@ func (r *Route) accessOptions() []Option {
 	return []Option{
 		repeated("allow", "Subnets of the clients to accept", &r.Allow, netpolicy.ParseSubnet),
 		keyvalue.Single("basic_auth", "Secret with the lines of `htpasswd -B`", &r.BasicAuth, keyvalue.Verbatim),
-		repeated("basic_auth_user", "One such line, instead of a secret; viewers can read it", &r.Users, keyvalue.Verbatim),
+		repeated("basic_auth_user", "One such line, instead of a secret", &r.Users, keyvalue.Verbatim),
 		keyvalue.Single("forward_auth", "SERVICE[:PORT][/PATH] that accepts or refuses each request", &r.ForwardAuth, ParseAuthService),
 		repeated("forward_auth_header", "Header to copy from its response to the request", &r.AuthHeaders, keyvalue.Verbatim),
 		keyvalue.Single("forward_auth_signin", "URL or path to redirect to if it responds with 401", &r.AuthSignIn, keyvalue.Verbatim),

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"shoal/cli/format"
-	"shoal/core/specdiff"
+	"shoal/core/sensitive"
 	"shoal/internal/text/lazyregexp"
 )
 
@@ -24,8 +24,8 @@ type document struct {
 // It is printed even if the command then fails.
 func (s *Shell) Report(v any) { s.document.value = v }
 
-// ReportSpecs is Report for lists that include specs. It hides variables that look like passwords.
-func (s *Shell) ReportSpecs(v any) { s.document.value, s.document.mask = v, specdiff.Veil }
+// ReportSpecs is Report for lists that include specs. It hides their sensitive fields.
+func (s *Shell) ReportSpecs(v any) { s.Report(sensitive.Hide(v)) }
 
 // MaskReport hides text in the strings of the document.
 func (s *Shell) MaskReport(mask func(string) string) { s.document.mask = mask }

@@ -59,11 +59,12 @@ func expectChanges(t *testing.T, changes []specdiff.Change, want string) {
 	}
 }
 
-// The old password would survive the veil, which stops at its @, and the new one is too short for appspec.Mask.
+// The new password is too short for appspec.Mask.
 func TestCompareHidesOldAndNewValues(t *testing.T) {
 	from, to := contentWithPassword("1", "old@pa/ssword"), contentWithPassword("2", "zq")
-	changes := specdiff.NewMasker(from, to).Compare(from, to)
-	expectChanges(t, changes, `
+	mask := specdiff.NewMasker(from, to)
+	mask.ShowsValues = true
+	expectChanges(t, mask.Compare(from, to), `
   changed   service shop_web
             ~ environment: DB=db://u:(hidden)@db/shop -> DB=db://u:(hidden)@db/shop
   changed   config shop_conf
@@ -81,18 +82,32 @@ func TestCompareHidesOldAndNewValues(t *testing.T) {
 `)
 }
 
+func TestAValueOfAChartIsHiddenWithTheFieldThatHasIt(t *testing.T) {
+	content := func(word string) appspec.Content {
+		service := serviceWithEnv("shop_web", 1, "SK=use-"+word)
+		return appspec.Content{Computed: "{sk: " + word + ", zone: eu-" + word[6:] + "}", Spec: stackspec.Spec{Services: []stackspec.Service{service}}}
+	}
+	expectChanges(t, specdiff.Masker{}.Compare(content("hunter2"), content("hunter3")), `
+  changed   service shop_web
+            ~ environment: SK=(hidden) -> SK=(hidden) (changed)
+  changed   values
+            ~ sk: (hidden) -> (hidden)
+            ~ zone: eu-2 -> eu-3
+`)
+}
+
 func TestCompareNoticesOrderButNotEmptyFields(t *testing.T) {
 	from, to := contentWithPassword("1", "password"), contentWithPassword("1", "password")
 	to.Hooks[0].Service.Labels = map[string]string{}
 	expectChanges(t, specdiff.Masker{}.Compare(from, to), " none\n")
 	from.Hooks[0].Service.TaskTemplate.ContainerSpec.Args = []string{"cp", "a", "b"}
 	to.Hooks[0].Service.TaskTemplate.ContainerSpec.Args = []string{"cp", "b", "a"}
-	expectChanges(t, specdiff.Masker{}.Compare(from, to), "\n  changed   hook shop_migrate\n            ~ command: cp a b -> cp b a\n")
+	expectChanges(t, specdiff.Masker{ShowsValues: true}.Compare(from, to), "\n  changed   hook shop_migrate\n            ~ command: cp a b -> cp b a\n")
 }
 
 func TestDriftIsFromDeployedToLive(t *testing.T) {
 	deployed, live := serviceWithEnv("shop_web", 2, "A=1", "B=1"), serviceWithEnv("shop_web", 5, "B=2", "C=3")
-	expectChanges(t, specdiff.Masker{}.Drift(stackspec.Plan{Actions: []stackspec.Action{
+	expectChanges(t, specdiff.Masker{ShowsValues: true}.Drift(stackspec.Plan{Actions: []stackspec.Action{
 		{Kind: "service", Name: "shop_cache", Action: stackspec.Keep},
 		{Kind: "service", Name: "shop_db", Action: stackspec.Create, New: &deployed},
 		{Kind: "service", Name: "shop_debug", Action: stackspec.Remove, Old: &live},

@@ -138,33 +138,20 @@ func WriteDone(w io.Writer, p stackspec.Plan) {
 	}
 }
 
-// VeilPlan hides what looks like a secret, where the plan is printed as data.
-func VeilPlan(p stackspec.Plan) stackspec.Plan {
+// PlainPlan leaves out what only managers read, where the plan is printed as data.
+func PlainPlan(p stackspec.Plan) stackspec.Plan {
 	p.Actions = slices.Clone(p.Actions)
 	for i := range p.Actions {
 		a := &p.Actions[i]
-		a.Old, a.New = veilService(a.Old), veilService(a.New)
+		a.Old = plainService(a.Old)
+		a.New = plainService(a.New)
 	}
 	return p
 }
 
-func veilService(s *stackspec.Service) *stackspec.Service {
+func plainService(s *stackspec.Service) *stackspec.Service {
 	if s == nil {
 		return nil
 	}
-	out := specdiff.PlainService(*s)
-	if c := out.TaskTemplate.ContainerSpec; c != nil {
-		veiled := *c
-		veiled.Env, veiled.Args, veiled.Command = veilAll(c.Env), veilAll(c.Args), veilAll(c.Command)
-		out.TaskTemplate.ContainerSpec = &veiled
-	}
-	return &out
-}
-
-func veilAll(values []string) []string {
-	out := slices.Clone(values)
-	for i := range out {
-		out[i] = specdiff.Veil(out[i])
-	}
-	return out
+	return new(specdiff.PlainService(*s))
 }

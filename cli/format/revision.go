@@ -106,7 +106,7 @@ func WriteDiff(w io.Writer, service string, from, to api.Revision) error {
 		return err
 	}
 	for _, l := range inCompose(revisionLines(from, to)) {
-		if _, err := fmt.Fprintf(w, "%c %s: %s\n", l.Sign, l.Path, l.Veiled()); err != nil {
+		if _, err := fmt.Fprintf(w, "%c %s: %s\n", l.Sign, l.Path, l.Text()); err != nil {
 			return err
 		}
 	}
@@ -149,6 +149,6 @@ func inCompose(lines []specdiff.Line) (converted []specdiff.Line) {
 
 func writeLines(w io.Writer, indent string, lines []specdiff.Line) {
 	for _, l := range lines {
-		fmt.Fprintf(w, "%s%c %s: %s\n", indent, l.Sign, l.Path, l.Veiled())
+		fmt.Fprintf(w, "%s%c %s: %s\n", indent, l.Sign, l.Path, l.Text())
 	}
 }

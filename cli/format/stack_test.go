@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
+	"shoal/core/specdiff"
 )
 
 func stackService(name, image string, env ...string) stackspec.Service {
@@ -65,6 +66,7 @@ func TestStackLists(t *testing.T) {
 func TestStackDiff(t *testing.T) {
 	old, now := shopSpecs()
 	var out bytes.Buffer
+	old, now = specdiff.Masker{}.Specs(old, now)
 	if err := WriteStackDiff(&out, "stack shop: revision 1 to 2", old, now); err != nil {
 		t.Fatal(err)
 	}
@@ -87,6 +89,7 @@ func TestPlan(t *testing.T) {
 		{Kind: "secret", Name: "shop_key", Action: stackspec.Update},
 		{Kind: "config", Name: "shop_site", Action: stackspec.Recreate},
 	}}
+	plan = specdiff.Masker{}.Plan(plan)
 	var out bytes.Buffer
 	for _, p := range []stackspec.Plan{plan, {Stack: "shop", Revision: 2}} {
 		if err := WritePlan(&out, p); err != nil {
@@ -94,7 +97,7 @@ func TestPlan(t *testing.T) {
 		}
 	}
 	WriteDone(&out, plan)
-	if err := Write(&out, Table{}, "json", false, []stackspec.Plan{VeilPlan(plan)}); err != nil {
+	if err := Write(&out, Table{}, "json", false, []stackspec.Plan{PlainPlan(plan)}); err != nil {
 		t.Fatal(err)
 	}
 	golden(t, "stack-plan", out.String())

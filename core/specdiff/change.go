@@ -14,7 +14,7 @@ import (
 	"shoal/api/appspec"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
-	"shoal/internal/text/redact"
+	"shoal/core/sensitive"
 )
 
 // Change is a difference in one object of a release. Its values are masked.
@@ -81,7 +81,7 @@ func (m Masker) Planned(p stackspec.Plan, from, to appspec.Content) []Change {
 	if from.Chart == (appspec.Chart{}) {
 		return changes // an install has nothing to compare with
 	}
-	return append(changes, m.compareRest(from, to)...)
+	return append(changes, m.CompareValues(from, to)...)
 }
 
 // unplannedFields returns the fields that a plan lacks. It skips those that may differ only
@@ -110,38 +110,43 @@ func (m Masker) Compare(from, to appspec.Content) []Change {
 			Weight int
 		}{withPolicyText(PlainService(h.Service)), h.Events, h.Weight}
 	}
-	a, b := from.Spec, to.Spec
+	a, b := m.Specs(from.Spec, to.Spec)
+	secrets := pair("secret", a.Secrets, b.Secrets, secret, secret)
+	oldHooks, newHooks := m.hooks(from.Hooks, to.Hooks)
 	a.Secrets, b.Secrets = nil, nil // Parts compares secrets by ID, which a content lacks
 	return append(m.changes(slices.Concat(
 		Parts(a, b),
-		pair("secret", from.Spec.Secrets, to.Spec.Secrets, secret, secret),
+		secrets,
 		pair("claim", a.Claims, b.Claims, claim, claim),
-		pair("hook", from.Hooks, to.Hooks, hook, hook),
-	)), m.compareRest(from, to)...)
+		pair("hook", oldHooks, newHooks, hook, hook),
+	), nil), m.CompareValues(from, to)...)
 }
 
 // CompareStacks returns the differences between two stored revisions of a stack.
 func (m Masker) CompareStacks(from, to stackspec.Spec) []Change {
-	return m.changes(Parts(from, to))
+	return m.changes(Parts(m.Specs(from, to)), nil)
 }
 
-// compareRest compares what a plan does not cover: the chart and the values.
-func (m Masker) compareRest(from, to appspec.Content) []Change {
+// CompareValues compares what a plan does not cover: the chart and the values.
+func (m Masker) CompareValues(from, to appspec.Content) []Change {
 	from.Chart.Digest, to.Chart.Digest = "", "" // only its effects matter
-	return m.changes([]Part{{"chart", from.Chart, to.Chart}, {"values", parseValues(from.Computed), parseValues(to.Computed)}})
+	chart := m.changes([]Part{{"chart", from.Chart, to.Chart}}, nil)
+	values := m.changes([]Part{{"values", parseValues(from.Computed), parseValues(to.Computed)}}, m.sensitiveChartValues(from, to))
+	return append(chart, values...)
 }
 
 // DescribeStack returns the objects of a stored revision, each with all its fields.
 func (m Masker) DescribeStack(spec stackspec.Spec) (objects []Change) {
+	spec, _ = m.Specs(spec, stackspec.Spec{})
 	claim := func(c volumespec.Claim) (string, any) { return c.Name, c }
 	for _, p := range append(Parts(stackspec.Spec{}, spec), pair("claim", nil, spec.Claims, claim, claim)...) {
 		kind, name, _ := strings.Cut(p.Name, " ")
-		objects = append(objects, Change{Action: actionAdded, Kind: kind, Name: name, Fields: m.fields(Lines(struct{}{}, p.To), false)})
+		objects = append(objects, Change{Action: actionAdded, Kind: kind, Name: name, Fields: m.fields(Lines(struct{}{}, p.To), nil)})
 	}
 	return objects
 }
 
-func (m Masker) changes(parts []Part) []Change {
+func (m Masker) changes(parts []Part, isSensitive func(Line) bool) []Change {
 	changes := []Change{}
 	for _, p := range parts {
 		c := Change{Action: actionChanged}
@@ -156,7 +161,7 @@ func (m Masker) changes(parts []Part) []Change {
 		case isSecretSpec(p.From):
 			c.Fields = m.secretFields(p)
 		default:
-			c.Fields = m.fields(Lines(p.From, p.To), c.Kind == "values")
+			c.Fields = m.fields(Lines(p.From, p.To), isSensitive)
 		}
 		changes = append(changes, c)
 	}
@@ -190,24 +195,27 @@ func (m Masker) secretFields(p Part) []Field {
 		fields = []Field{{Path: "Data", Old: new(hidden), New: new(hidden)}}
 	}
 	from.Data, to.Data = nil, nil
-	return append(fields, m.fields(Lines(from, to), false)...)
+	return append(fields, m.fields(Lines(from, to), nil)...)
 }
 
 func (m Masker) serviceFields(from, to *stackspec.Service) []Field {
 	if from == nil || to == nil {
 		return nil
 	}
-	return m.fields(ServiceLines(*from, *to), false)
+	if !m.ShowsValues {
+		from, to = sensitive.HideChange(from, to)
+	}
+	return m.fields(ServiceLines(*from, *to), nil)
 }
 
 // fields masks the lines of a diff, and joins an old value with the one that replaces it.
-// With byKey, it also hides values whose key suggests a secret.
-func (m Masker) fields(lines []Line, byKey bool) []Field {
+// isSensitive, which may be nil, selects further values to hide.
+func (m Masker) fields(lines []Line, isSensitive func(Line) bool) []Field {
 	var fields []Field
 	removed := map[string]int{} // index in fields
 	for _, l := range lines {
 		value := m.value(l)
-		if byKey && redact.MayBeSecret(l.Path[strings.LastIndexByte(l.Path, '.')+1:]) {
+		if isSensitive != nil && isSensitive(l) {
 			value = hidden
 		}
 		key := l.Path

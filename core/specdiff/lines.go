@@ -17,14 +17,14 @@ import (
 type Line struct {
 	Path string
 	Sign byte // '-' or '+'
-	// Value may contain secrets. Print [Line.Veiled] instead.
+	// Value may contain secrets, unless a [Masker] has hidden those of the specs.
 	Value string
 	// words are the parts of Value if it is an ordered list.
 	words []string
 }
 
-// Veiled returns the value without what looks like a secret.
-func (l Line) Veiled() string { return Masker{}.value(l) }
+// Text returns the value to print, in which placeholders are not quoted.
+func (l Line) Text() string { return Masker{}.value(l) }
 
 // Lines compares two specs value by value: fields by their paths, command lines and other
 // ordered lists as a whole, other lists of words as sets, and objects by their place in a list.

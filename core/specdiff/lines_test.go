@@ -10,6 +10,7 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/api/runspec"
+	"shoal/core/sensitive"
 )
 
 func TestOrderedListsAreComparedAsAWhole(t *testing.T) {
@@ -29,7 +30,7 @@ func TestOrderedListsAreComparedAsAWhole(t *testing.T) {
 			"[~ " + path + ": talk 20 3 -> talk 20 3 '']": spec("talk", "20", "3", ""),
 			"[- " + path + ": talk 20 3]":                 spec(),
 		} {
-			if got := fmt.Sprint(Masker{}.fields(Lines(from, to), false)); got != want {
+			if got := fmt.Sprint(Masker{}.fields(Lines(from, to), nil)); got != want {
 				t.Errorf("got %s, want %s", got, want)
 			}
 		}
@@ -39,10 +40,10 @@ func TestOrderedListsAreComparedAsAWhole(t *testing.T) {
 	}
 }
 
-func TestCommandLinesHideEachSecret(t *testing.T) {
-	lines := Lines(swarm.ContainerSpec{}, swarm.ContainerSpec{Args: []string{"--port=80", "--api-key=abc", "--password", "xyz", "it's mine", "-v"}})
-	got := []string{lines[0].Veiled(), NewMasker(appspec.Content{Sensitive: []string{"it's mine"}}).value(lines[0])}
-	const start = "--port=80 --api-key=(hidden) --password (hidden) "
+func TestCommandLinesQuoteNoPlaceholder(t *testing.T) {
+	lines := Lines(swarm.ContainerSpec{}, swarm.ContainerSpec{Args: []string{sensitive.Hidden, sensitive.Changed, "it's mine", "-v"}})
+	got := []string{lines[0].Text(), NewMasker(appspec.Content{Sensitive: []string{"it's mine"}}).value(lines[0])}
+	const start = "(hidden) (hidden) (changed) "
 	if want := []string{start + `'it'\''s mine' -v`, start + "(hidden) -v"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

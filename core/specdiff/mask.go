@@ -8,14 +8,18 @@ import (
 	"strings"
 
 	"shoal/api/appspec"
+	"shoal/core/sensitive"
 	"shoal/internal/apierr"
 	"shoal/internal/text/redact"
 	"shoal/internal/text/shellword"
 )
 
-// Masker hides the sensitive values of a release. Text must be masked before it is
-// escaped, shortened or veiled, because a partial value no longer matches.
+// Masker hides the sensitive fields of specs, and the sensitive values of a release wherever they are. Text must
+// be masked before it is escaped or shortened, because a partial value no longer matches.
 type Masker struct {
+	// ShowsValues leaves the sensitive fields readable, except for the values of a release.
+	ShowsValues bool
+
 	replacer *strings.Replacer
 	short    []*regexp.Regexp // for values that the replacer skips
 	names    *regexp.Regexp   // in which short values stay readable; may be nil
@@ -96,13 +100,12 @@ func (m Masker) hideShort(text string) string {
 	return text
 }
 
-// CommandLine joins arguments with shell quoting. It masks and veils each one first, and hides
-// the argument after a flag such as --password.
+// CommandLine joins arguments with shell quoting. It masks each one first.
 func (m Masker) CommandLine(words []string) string {
 	shown := m.Arguments(words)
 	for i := range shown {
 		// The parentheses of the placeholder are no reason to quote.
-		if rest := strings.ReplaceAll(shown[i], hidden, "_"); shellword.Quote(rest) != rest {
+		if rest := strings.NewReplacer(sensitive.Changed, "_", hidden, "_").Replace(shown[i]); shellword.Quote(rest) != rest {
 			shown[i] = shellword.Quote(shown[i])
 		}
 	}
@@ -113,10 +116,7 @@ func (m Masker) CommandLine(words []string) string {
 func (m Masker) Arguments(words []string) []string {
 	shown := make([]string, len(words))
 	for i, word := range words {
-		if i > 0 && isSecretFlag(words[i-1]) && !strings.HasPrefix(word, "--") {
-			word = hidden
-		}
-		shown[i] = Veil(m.Text(word))
+		shown[i] = m.Text(word)
 	}
 	return shown
 }
@@ -125,7 +125,7 @@ func (m Masker) value(l Line) string {
 	if l.words != nil {
 		return m.CommandLine(l.words)
 	}
-	return Veil(m.Text(l.Value))
+	return m.Text(l.Value)
 }
 
 // Error hides the sensitive values in an error's message and keeps its kind.

@@ -204,8 +204,7 @@ func (r request) describePlan(result CatalogResult) (difference, error) {
 	d, err := r.compare(result.Plan.Stack, before, after, result.Mask)
 	d.Notes = mapped(append(notes, result.Notes...), sentence)
 	if result.From.Chart != (appspec.Chart{}) {
-		valuesOf := func(c appspec.Content) appspec.Content { return appspec.Content{Chart: c.Chart, Computed: c.Computed} }
-		d.Changes = append(d.Changes, result.Mask.Compare(valuesOf(result.From), valuesOf(result.To))...)
+		d.Changes = append(d.Changes, result.Mask.CompareValues(result.From, result.To)...)
 	}
 	return d, err
 }

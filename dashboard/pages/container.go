@@ -11,6 +11,7 @@ import (
 	"shoal/api"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/core/sensitive"
 	"shoal/core/specdiff"
 )
 
@@ -31,6 +32,7 @@ func loadContainers(ctx context.Context, r request) ([]fact, error) {
 // containerFacts describes the command of the main container, and the other containers.
 func containerFacts(spec api.ServiceSpec, masker specdiff.Masker) []fact {
 	var facts factList
+	spec = sensitive.Hide(spec)
 	main, run := cmp.Or(spec.TaskTemplate.ContainerSpec, &swarm.ContainerSpec{}), cmp.Or(spec.Run, &runspec.Spec{})
 	facts.add("Command", masker.CommandLine(main.Command))
 	facts.add("Arguments", masker.CommandLine(main.Args))

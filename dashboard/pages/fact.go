@@ -11,6 +11,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/stackspec"
+	"shoal/core/sensitive"
 	"shoal/core/specdiff"
 )
 
@@ -57,10 +58,10 @@ func serviceFacts(s api.Service) []fact {
 	facts.add("Variables", strings.Join(mapped(container.Env, variableName), ", "))
 	facts.add("Secrets", mapped(container.Secrets, func(r *swarm.SecretReference) string { return r.SecretName })...)
 	facts.add("Configs", mapped(container.Configs, func(r *swarm.ConfigReference) string { return r.ConfigName })...)
-	labels := maps.Clone(s.Spec.Labels)
+	labels := sensitive.Hide(s.Spec.Annotations).Labels
 	delete(labels, stackspec.Label)
 	delete(labels, stackspec.ImageLabel)
-	facts.add("Labels", mapped(pairs(labels), specdiff.Veil)...)
+	facts.add("Labels", pairs(labels)...)
 	return facts
 }
 

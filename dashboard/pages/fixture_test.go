@@ -46,6 +46,7 @@ func webService(text string) []state.Object {
 			s.Labels = map[string]string{stackspec.Label: text, "note": text}
 			s.TaskTemplate.ContainerSpec = &swarm.ContainerSpec{
 				Image: image, Env: []string{"DB_PASSWORD=password-of-" + image, "DSN=sensitive-value-" + image, "NOTE=" + text + image},
+				Dir: "/" + text + image,
 			}
 		}
 	}

@@ -71,9 +71,9 @@ func TestDefinitionHidesSecrets(t *testing.T) {
 	c := newShop(t, "shop")
 	spec := stackspec.Spec{Services: []api.ServiceSpec{{ServiceSpec: c.store.View().Service("web").Spec}}}
 	respond(c, "/shoal/v1/stacks/shop/revisions", []stackspec.Revision{{Number: 1, Current: true, Spec: spec}})
-	c.get("/stacks/shop/definition").expect(http.StatusOK, "  web:", "NOTE: shopweb:2", "DB_PASSWORD: (hidden)").
+	c.get("/stacks/shop/definition").expect(http.StatusOK, "  web:", "NOTE: (hidden)", "DB_PASSWORD: (hidden)").
 		without("password-of-", "sensitive-value")
 	c.pages = New(Config{}) // as a program without a Composer shows it
-	c.get("/stacks/shop/definition").expect(http.StatusOK, "service web", "NOTE=shopweb:2", "DB_PASSWORD=").
+	c.get("/stacks/shop/definition").expect(http.StatusOK, "service web", "NOTE=(hidden)", "DB_PASSWORD=").
 		without("password-of-", "sensitive-value")
 }

@@ -14,6 +14,7 @@ import (
 	"shoal/api"
 	"shoal/api/client"
 	"shoal/api/stackspec"
+	"shoal/core/sensitive"
 	"shoal/core/specdiff"
 	"shoal/dashboard/stackvars"
 	"shoal/internal/apierr"
@@ -32,18 +33,14 @@ type serviceVariables struct {
 	Stack string
 }
 
-// loadVariables is a fragment, because reading the values of a release or the inputs of a stack is audited.
+// loadVariables is a fragment, because reading the inputs of a stack is audited.
 func loadVariables(ctx context.Context, r request) (v serviceVariables, _ error) {
 	service, _, err := r.Client.InspectService(ctx, url.PathEscape(r.name()), swarm.ServiceInspectOptions{}) // Docker's client does not escape it
 	if err != nil || service.Spec.TaskTemplate.ContainerSpec == nil {
 		return v, err
 	}
 	stack := service.Spec.Labels[stackspec.Label]
-	masker, err := stackMasker(ctx, r, stack)
-	if err != nil {
-		return v, err
-	}
-	v.Current = mapped(service.Spec.TaskTemplate.ContainerSpec.Env, func(variable string) string { return specdiff.Veil(masker.Text(variable)) })
+	v.Current = sensitive.Hide(service.Spec.TaskTemplate.ContainerSpec).Env
 	if !r.Identity.CanDeploy(stack) {
 		return v, nil
 	}

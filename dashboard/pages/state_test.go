@@ -60,7 +60,7 @@ func TestServiceShowsItsContainers(t *testing.T) {
 	}
 	c.store.Put(service, revision)
 	c.get("/services/api").expect(http.StatusOK, `hx-get="/services/api/containers"`).without("sensitive-value")
-	c.get("/services/api/containers").expect(http.StatusOK, ">web<", ">talk 20 3 --token=(hidden) (hidden)<", "migrate (db:1)", ">up --all<", "proxy (envoy:1)")
+	c.get("/services/api/containers").expect(http.StatusOK, ">web<", ">(hidden) (hidden) (hidden) (hidden) (hidden)<", "migrate (db:1)", ">(hidden) (hidden)<", "proxy (envoy:1)")
 }
 
 func TestLabelsFitTheirObject(t *testing.T) {

@@ -154,8 +154,8 @@ func (s *shopApp) upgrade(t *testing.T) {
 	// Another password is only previewed. The old one gets into a variable whose name does not betray it.
 	leaky := " --set postgres.password=" + s.passwords[1] + "2 --set web.env.HINT=use-" + s.passwords[0]
 	for _, output := range []string{"table", "json", "yaml"} {
-		s.run(t, "diff shop "+s.chart+leaky+" -o "+output, 0, "shop_postgres-password", "HINT=use-(hidden)")
-		s.run(t, "upgrade shop "+s.chart+leaky+" --dry-run -o "+output, 0, "shop_postgres-password", "HINT=use-(hidden)")
+		s.run(t, "diff shop "+s.chart+leaky+" --show-values -o "+output, 0, "shop_postgres-password", "HINT=use-(hidden)")
+		s.run(t, "upgrade shop "+s.chart+leaky+" --dry-run -o "+output, 0, "shop_postgres-password", "HINT=(hidden)")
 	}
 	s.run(t, "upgrade shop "+s.chart+" --set web.replicas=3", 0, "WARNING: the new revision overwrites", scaled)
 	s.Converged(t, s.Host(1), "shop_web", 3)
@@ -166,7 +166,7 @@ func (s *shopApp) upgrade(t *testing.T) {
 func (s *shopApp) rollBackData(t *testing.T) {
 	const restore = "rollback --with-data shop"
 	failure := []string{`column "no_such_column" does not exist`, "connected with (hidden)", "shoal app " + restore}
-	s.run(t, "diff shop "+s.chart+" -f bad.yaml --set postgres.database=other", 0, "config shop_migration", "+ Data: DELETE FROM products;", "update    hook shop_migrate")
+	s.run(t, "diff shop "+s.chart+" -f bad.yaml --set postgres.database=other --show-values", 0, "config shop_migration", "+ Data: DELETE FROM products;", "update    hook shop_migrate")
 	s.run(t, "upgrade shop "+s.chart+" -f bad.yaml", 1, append(failure, "rolled back to revision 3")...)
 	s.run(t, "status shop", 0, failure...)
 	s.run(t, "history shop", 0, "before-")

@@ -76,7 +76,7 @@ func (s *scenario) readCompose() {
 	s.checkout = harness.User{Host: s.manager, Dir: s.t.TempDir()}
 	s.checkout.Expect(s.t, shopFiles+"shoal deploy shop && echo two >site.conf && sed -i s/hunter2/hunter3/ compose.yaml && shoal deploy shop", 0)
 	s.open("/stacks/shop/definition")
-	shown := s.awaitText(".definition", `(?s)services:.*  web:.*GREETING: hello`)
+	shown := s.awaitText(".definition", `(?s)services:.*  web:.*GREETING: \(hidden\)`)
 	s.checkLayout("definition")
 	s.open("/stacks/shop/history")
 	shown += s.awaitText(".change", `(?s)environment:.*DB_PASSWORD: \(hidden\).*site.conf has changed`)
@@ -91,7 +91,7 @@ func (s *scenario) editService() {
 	s.open("/services/shop_web")
 	s.awaitText("#addresses a", "http://shop.test")
 	s.click("#heading button", "Edit")
-	s.awaitText("#edit .preview", "GREETING=hello")
+	s.awaitText("#edit .preview", `GREETING=\(hidden\)`)
 	s.fillField("set", "GREETING")
 	s.submit("Show plan", "must be NAME=VALUE")
 	s.fillField("set", "DB_PASSWORD=hunter4")
@@ -107,7 +107,7 @@ func (s *scenario) editService() {
 	s.checkout.Expect(s.t, "shoal deploy shop", 0, "no changes")
 
 	s.click("#heading button", "Edit")
-	s.awaitText("#edit .preview", "GREETING=good day")
+	s.awaitText("#edit .preview", `GREETING=\(hidden\)`)
 	s.fillField("image", localImage+":2")
 	s.awaitText("#edit .command code", "^shoal service update shop_web --image localhost/busybox:2$")
 	s.submit("Show plan", "(?s)overwrites.*busybox:1.*busybox:2")

@@ -2,6 +2,7 @@ package inprocess
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -54,10 +55,12 @@ func (f *fakeStreams) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch parts[2] {
 	case "json":
 		state := map[string]any{"Pid": 1, "OOMKilled": c.OOMKilled}
-		if s, _ := f.engine.Spec(c.ID); s.Config != nil && s.Config.Healthcheck != nil {
+		s, _ := f.engine.Spec(c.ID)
+		config := *cmp.Or(s.Config, &container.Config{Labels: c.Labels})
+		if config.Healthcheck != nil {
 			state["Health"] = container.Health{Status: container.Unhealthy, Log: []*container.HealthcheckResult{{ExitCode: 1, Output: "sick on " + f.name}}}
 		}
-		_ = json.NewEncoder(w).Encode(map[string]any{"Id": c.ID, "Name": "/" + c.Name, "Config": map[string]any{"Labels": c.Labels}, "State": state})
+		_ = json.NewEncoder(w).Encode(map[string]any{"Id": c.ID, "Name": "/" + c.Name, "Config": config, "State": state})
 	case "exec":
 		w.WriteHeader(http.StatusCreated)
 		fmt.Fprintf(w, `{"Id":"e%s"}`, c.ID)
@@ -107,7 +110,9 @@ func (f *fakeStreams) events(w http.ResponseWriter, r *http.Request) {
 		})
 	}
 	_ = http.NewResponseController(w).Flush()
-	<-r.Context().Done()
+	if !r.URL.Query().Has("until") {
+		<-r.Context().Done()
+	}
 }
 
 // runningTasks are those of a service, once there are n that run.

@@ -47,7 +47,7 @@ func teams(t *testing.T, s *harness.Site) {
 	user("ci exec bank_web.1 /bin/web echo", 1)
 	user("ci stack ls && ci node ps h1 h2 h3 && ci secret ls && ci network ls && ci volume ls && ci service top && ci why team_web && ci why h1 && ci logs team_web", 0, "team_data", "team_key")
 
-	seen := user("support service inspect team_web && support inspect --type task $(support service ps -q team_web) && support inspect --type container team_web.1", 0, "PASSWORD=(hidden)")
+	seen := user("support service inspect team_web && support inspect --type task $(support service ps -q team_web) && support inspect --type container team_web.1 && support ps --no-trunc", 0, "PASSWORD=(hidden)")
 	if strings.Contains(seen, "hunter2") {
 		t.Errorf("a viewer sees the environment:\n%s", seen)
 	}

@@ -57,7 +57,7 @@ func stackLife(t *testing.T, s *harness.Site) {
 
 	harness.Must(t, os.WriteFile(filepath.Join(dir, "site.conf"), []byte("listen 9090\n"), 0o600))
 	harness.Shoal(t, h1, "stack", "deploy", "-c", file, "shop")
-	if got := harness.Shoal(t, h1, "stack", "diff", "shop"); !strings.Contains(got, "- Data: listen 8080") || !strings.Contains(got, "+ Data: listen 9090") {
+	if got := harness.Shoal(t, h1, "stack", "diff", "--show-values", "shop"); !strings.Contains(got, "- Data: listen 8080") || !strings.Contains(got, "+ Data: listen 9090") {
 		t.Errorf("diff:\n%s", got)
 	}
 	if got := harness.Shoal(t, h1, "stack", "history", "-q", "shop"); got != "2\n1" {

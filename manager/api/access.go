@@ -15,6 +15,7 @@ import (
 	"shoal/manager/plan/query"
 	"shoal/manager/plan/quota"
 	"shoal/manager/plan/rbac"
+	"shoal/manager/remote/failurelog"
 	"shoal/raftstore/state"
 )
 
@@ -96,9 +97,13 @@ func (a *API) preview(ctx context.Context, plan func(*state.View) ([]state.Chang
 	return Admit(v.Whole(), authz.CallerOf(ctx).Rights, changes)
 }
 
-// Admit applies the rules that concern a request as a whole: the caller's rights, which may be nil, and then the quotas.
+// Admit applies the rules that concern a request as a whole: the caller's rights, which may be nil, the absence of
+// placeholders, and then the quotas.
 func Admit(v *state.View, rights *access.Rights, changes []state.Change) error {
 	if err := rbac.Admit(v, rights, changes); err != nil {
+		return err
+	}
+	if err := rbac.CheckNotRedacted(v, changes); err != nil {
 		return err
 	}
 	if rights != nil {
@@ -124,7 +129,7 @@ func whyFiltered(ctx context.Context, e explain.Explainer, v *state.View, ref st
 			if v.Task(t.ID) == nil {
 				return api.Testimony{}
 			}
-			return witness(ctx, t)
+			return failurelog.MaskTestimony(v.Whole(), t, witness(ctx, t))
 		}
 	}
 	return e.Why(ctx, v.Whole(), found.ID, time.Now())

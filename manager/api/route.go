@@ -43,7 +43,7 @@ func (a *API) listRoutes(v *state.View, r *http.Request) (ingress.Status, error)
 
 func skippedRoutes(v *state.View, services iter.Seq[*state.Service]) (reasons []string) {
 	for s := range services {
-		for _, reason := range control.SkippedRoutes(v.Whole(), s) {
+		for _, reason := range control.SkippedRoutes(v.Whole(), v.Whole().Service(s.ID)) {
 			reasons = append(reasons, "service "+s.Spec.Name+": "+reason)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"shoal/api/access"
 	"shoal/api/route"
+	"shoal/core/sensitive"
 	"shoal/internal/apierr"
 	"shoal/internal/limit"
 	"shoal/internal/net/wire"
@@ -102,22 +103,7 @@ func (s Server) inspectRedacted(w http.ResponseWriter, r *http.Request, place qu
 	if err := s.read(r.Context(), place.NodeID, "/containers/"+place.ID+"/json", &c); err != nil {
 		return err
 	}
-	if c.Config != nil {
-		c.Config.Env = rbac.HideEnv(c.Config.Env)
-	}
-	if c.ContainerJSONBase != nil {
-		c.Args = nil // variables may have been expanded in them
-		if c.Config != nil {
-			c.Config.Cmd, c.Config.Entrypoint = nil, nil
-		}
-		if host := c.HostConfig; host != nil {
-			host.LogConfig.Config = nil
-			for i := range host.Mounts {
-				host.Mounts[i].VolumeOptions = nil
-			}
-		}
-	}
-	wire.WriteJSON(w, c)
+	wire.WriteJSON(w, sensitive.Hide(c))
 	return nil
 }
 

@@ -5,11 +5,12 @@ import (
 
 	"shoal/api/access"
 	"shoal/api/stackspec"
+	"shoal/core/sensitive"
 	"shoal/manager"
 )
 
 // Events returns emit for unrestricted callers, whose rights are nil. For others, it
-// passes on only those events of engines that are about tasks in scope.
+// passes on only those events of engines that are about tasks in scope, redacted for viewers.
 func Events(mgr *manager.Manager, rights *access.Rights, emit func(any) error) func(any) error {
 	if rights == nil || rights.Has(access.Engine) {
 		return emit
@@ -24,9 +25,12 @@ func Events(mgr *manager.Manager, rights *access.Rights, emit func(any) error) f
 		if s := mgr.View().Service(serviceID); s != nil {
 			labels = s.Spec.Labels
 		}
-		if !rights.Covers(labels[stackspec.Label]) {
-			return nil
+		switch stack := labels[stackspec.Label]; {
+		case rights.CanDeploy(stack):
+			return emit(event)
+		case rights.Covers(stack):
+			return emit(sensitive.Hide(e))
 		}
-		return emit(event)
+		return nil
 	}
 }

@@ -8,12 +8,14 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/volume"
 
 	"shoal/api/access"
 	"shoal/api/route"
 	"shoal/api/stackspec"
+	"shoal/core/sensitive"
 	"shoal/internal/apierr"
 	"shoal/internal/net/httperr"
 	"shoal/internal/net/wire"
@@ -93,14 +95,23 @@ func (s Server) listContainers(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	v := s.view()
-	wire.WriteJSON(w, slices.DeleteFunc(all, func(raw json.RawMessage) bool {
-		var c struct{ Names []string }
+	shown := []any{}
+	for _, raw := range all {
+		var c container.Summary
 		if json.Unmarshal(raw, &c) != nil || len(c.Names) == 0 {
-			return true
+			continue
 		}
 		place, err := query.Locate(v, c.Names[0])
-		return err != nil || place.Task == nil
-	}))
+		if err != nil || place.Task == nil {
+			continue
+		}
+		if stack, _ := rbac.StackOf(v.Whole(), place.Task); s.Rights.CanDeploy(stack) {
+			shown = append(shown, raw)
+		} else {
+			shown = append(shown, sensitive.Hide(c))
+		}
+	}
+	wire.WriteJSON(w, shown)
 	return nil
 }
 

@@ -3,7 +3,6 @@ package executor
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -11,6 +10,7 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/core/assignment"
+	"shoal/core/sensitive"
 	"shoal/worker/engine"
 )
 
@@ -73,18 +73,19 @@ func (e *Executor) farewell(ctx context.Context, o order) (grace *time.Duration)
 	return &left
 }
 
-// hook runs one command in a task's container.
+// hook runs one command in a task's container. Errors omit the arguments, which may hold a password.
 func (e *Executor) hook(ctx context.Context, id string, h runspec.Hook) error {
 	out, err := e.cfg.Engine.Exec(ctx, id, container.ExecOptions{
 		Cmd: h.Cmd, User: h.User, Privileged: h.Privileged, WorkingDir: h.WorkingDir, Env: h.Env,
 	})
+	program := sensitive.Hide(h).Cmd[0]
 	switch {
 	case err != nil:
-		return fmt.Errorf("(%s) could not be run: %w", strings.Join(h.Cmd, " "), err)
+		return fmt.Errorf("(%s) could not be run: %w", program, err)
 	case out.ExitCode == 0:
 		return nil
 	case out.Last == "":
-		return errdefs.ErrAborted.WithMessage(fmt.Sprintf("(%s) ended with exit code %d", strings.Join(h.Cmd, " "), out.ExitCode))
+		return errdefs.ErrAborted.WithMessage(fmt.Sprintf("(%s) ended with exit code %d", program, out.ExitCode))
 	}
-	return errdefs.ErrAborted.WithMessage(fmt.Sprintf("(%s) ended with exit code %d: %s", strings.Join(h.Cmd, " "), out.ExitCode, out.Last))
+	return errdefs.ErrAborted.WithMessage(fmt.Sprintf("(%s) ended with exit code %d: %s", program, out.ExitCode, out.Last))
 }

@@ -79,8 +79,8 @@ func TestCommandThatFailsEndsItsTask(t *testing.T) {
 		hook runspec.Hook
 		want string
 	}{
-		"exit code":              {[]string{"serve"}, cmd("say", "no database", "exit", "3"), "post_start command 2 (say no database exit 3) ended with exit code 3: no database"},
-		"without a word":         {[]string{"serve"}, cmd("exit", "3"), "post_start command 2 (exit 3) ended with exit code 3"},
+		"exit code":              {[]string{"serve"}, cmd("say", "no database", "exit", "3"), "post_start command 2 (say) ended with exit code 3: no database"},
+		"without a word":         {[]string{"serve"}, cmd("exit", "3"), "post_start command 2 (exit) ended with exit code 3"},
 		"the container is over":  {[]string{"exit", "4"}, cmd("say", "b"), "task: non-zero exit (4)"},
 		"a program not in there": {[]string{"serve"}, cmd("/unstarted"), "post_start command 2 (/unstarted) ended with exit code 126: executable file not found in $PATH"},
 	} {

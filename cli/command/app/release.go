@@ -31,6 +31,8 @@ type release struct {
 	// Reads are cached, because each is audited.
 	contents map[uint64]appspec.Content
 	rendered *appspec.Lookup
+
+	showsValues bool
 }
 
 // findRelease returns a release, which has no history if it does not exist.
@@ -126,7 +128,9 @@ func (r *release) lookup(ctx context.Context) (appspec.Lookup, error) {
 func (r *release) masker(ctx context.Context, more ...appspec.Content) (specdiff.Masker, error) {
 	stored, err := r.lookup(ctx)
 	stored.Names = append([]string{"release " + r.Name, "stack " + r.Name}, stored.Names...)
-	return specdiff.NewReleaseMasker(stored, more...), err
+	mask := specdiff.NewReleaseMasker(stored, more...)
+	mask.ShowsValues = r.showsValues
+	return mask, err
 }
 
 // warn goes through the shell, from which a Git source collects the warnings.

@@ -11,6 +11,7 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/cli/command"
+	"shoal/cli/command/service"
 	"shoal/cli/command/stack"
 	"shoal/cli/format"
 	"shoal/core/specdiff"
@@ -44,6 +45,8 @@ type diffFlags struct {
 	revisions revisionsValue
 	output    releaseOutput
 	exitCode  bool
+
+	showsValues bool
 }
 
 func diffCommand(s *command.Shell) *command.Command {
@@ -53,6 +56,7 @@ func diffCommand(s *command.Shell) *command.Command {
 	chartFlags := slices.Clone(f.List)
 	d.output.add(f)
 	f.Add(&d.revisions, "uint", "revision", "Compare this revision with the latest; give it twice to compare two revisions")
+	service.AddShowValues(f, &d.showsValues)
 	f.Toggle(&d.exitCode, "exit-code", "Exit with code 2 if there are differences")
 	return &command.Command{
 		Name: "diff", Operands: "[OPTIONS] NAME [CHART]", Short: "Show changes made by hand, by an upgrade, or between revisions",
@@ -80,6 +84,7 @@ func (d *diffFlags) run(ctx context.Context, s *command.Shell, args []string) er
 	if err != nil {
 		return err
 	}
+	r.showsValues = d.showsValues
 	var diff releaseDiff
 	switch _, deployed := r.Deployed(); {
 	case len(d.revisions) > 0:
@@ -110,7 +115,9 @@ func (r *release) diffRevisions(ctx context.Context, from, to uint64) (releaseDi
 	if err != nil {
 		return diff, err
 	}
-	diff.Changes = specdiff.NewMasker(a, b).Compare(a, b)
+	mask := specdiff.NewMasker(a, b)
+	mask.ShowsValues = r.showsValues
+	diff.Changes = mask.Compare(a, b)
 	return diff, nil
 }
 

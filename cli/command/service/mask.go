@@ -11,6 +11,11 @@ import (
 	"shoal/core/specdiff"
 )
 
+// AddShowValues adds the flag that makes a plan or a diff show the sensitive fields.
+func AddShowValues(f *command.Flags, showsValues *bool) {
+	f.Toggle(showsValues, "show-values", "Show the values of variables, arguments, labels, headers and configs, which may be passwords")
+}
+
 // PrintMasked prints a diff or plan of a stack. If the stack belongs to a release, that
 // release's sensitive values are hidden.
 func PrintMasked(ctx context.Context, s *command.Shell, stack string, write func(io.Writer) error) error {

@@ -16,6 +16,7 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/progress"
+	"shoal/core/sensitive"
 	"shoal/core/specdiff"
 )
 
@@ -61,11 +62,14 @@ type historyEntry struct {
 }
 
 func serviceDiff(s *command.Shell) *command.Command {
+	var mask specdiff.Masker
+	f := &command.Flags{}
+	AddShowValues(f, &mask.ShowsValues)
 	return &command.Command{
-		Name: "diff", Reports: true, Operands: "SERVICE [REVISION [REVISION]]", Short: "Show what changed between two revisions of a service",
+		Name: "diff", Reports: true, Operands: "[OPTIONS] SERVICE [REVISION [REVISION]]", Short: "Show what changed between two revisions of a service",
 		Long: "Compares the current revision with the previous one, or with the revision given.\n" +
 			"Removed lines start with '-' and added lines with '+'. See also: shoal service history.",
-		Min: 1, Max: 3, Completes: "service",
+		Flags: f, Min: 1, Max: 3, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
 			numbers, err := RevisionNumbers(args[1:])
 			if err != nil {
@@ -83,7 +87,10 @@ func serviceDiff(s *command.Shell) *command.Command {
 				from.Routes = nil
 				to.Routes = nil
 			}
-			s.Report(specdiff.Masker{}.CompareStacks(asStack(from), asStack(to)))
+			s.Report(mask.CompareStacks(asStack(from), asStack(to)))
+			if !mask.ShowsValues {
+				from, to = sensitive.HideChange(from, to)
+			}
 			return PrintMasked(ctx, s, to.Spec.Labels[stackspec.Label], func(w io.Writer) error { return format.WriteDiff(w, h.Name, from, to) })
 		}),
 	}

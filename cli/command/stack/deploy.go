@@ -19,6 +19,7 @@ import (
 	"shoal/cli/load/checkout"
 	"shoal/cli/load/compose"
 	"shoal/cli/progress"
+	"shoal/core/specdiff"
 )
 
 // CodeChanges is what plan and deploy --plan return when something would be done.
@@ -39,8 +40,9 @@ type deployFlags struct {
 	prune, plan, atomic   bool
 	resetReplicas, dryRun bool
 	message               string
-	format                string   // of the plan
-	services              []string // the only ones to deploy
+	format                string          // of the plan
+	mask                  specdiff.Masker // of the plan
+	services              []string        // the only ones to deploy
 
 	refusesService bool // as the name of a new stack
 
@@ -113,11 +115,12 @@ func stackPlan(s *command.Shell) *command.Command {
 	d.Toggle(&d.prune, "prune", "Include the removal of all services that the files do not define; with --prune=false, of none")
 	d.Toggle(&d.resetReplicas, "reset-replicas", "Include resetting the replica counts of autoscaled services")
 	d.Toggle(&d.images.pull, "pull", "Include the newest images for databases")
+	service.AddShowValues(d.Flags, &d.mask.ShowsValues)
 	d.Add((*command.TemplateValue)(&d.format), "string", "format", "Print with TEMPLATE (Go template) or \"json\"")
 	return &command.Command{
 		Name: "plan", Operands: "[OPTIONS] [STACK]", Short: "Preview the changes that a deployment would make",
 		Long: "Lists each service, network, secret, config and claim to be created, updated, recreated or removed,\n" +
-			"the changed fields, and the nodes chosen for new tasks. Values that look like secrets are redacted.\n\n" +
+			"the changed fields, and the nodes chosen for new tasks. Values that can be passwords are hidden.\n\n" +
 			"Exit codes: 0 no changes, 2 changes, 1 rejected, 125 bad flag.",
 		Flags: d.Flags, Max: 1, Completes: "stack",
 		Run: withValidStack(func(ctx context.Context, args []string) error {
@@ -164,7 +167,7 @@ func runDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *dep
 		return err
 	}
 	if d.plan {
-		err = showPlan(ctx, s, plan, d.format)
+		err = showPlan(ctx, s, plan, d.mask, d.format)
 		if err == nil && format.Touches(plan) && !d.dryRun {
 			err = &command.ExitError{Code: CodeChanges}
 		}
@@ -210,12 +213,13 @@ func postDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *de
 	return plan, err
 }
 
-func showPlan(ctx context.Context, s *command.Shell, plan stackspec.Plan, form string) error {
-	s.Report(format.VeilPlan(plan))
+func showPlan(ctx context.Context, s *command.Shell, plan stackspec.Plan, mask specdiff.Masker, form string) error {
+	plan = format.PlainPlan(mask.Plan(plan))
+	s.Report(plan)
 	return service.PrintMasked(ctx, s, plan.Stack, func(w io.Writer) error {
 		if form == "" {
 			return format.WritePlan(w, plan)
 		}
-		return format.Write(w, format.Table{}, form, false, []stackspec.Plan{format.VeilPlan(plan)})
+		return format.Write(w, format.Table{}, form, false, []stackspec.Plan{plan})
 	})
 }

@@ -17,12 +17,11 @@ import (
 	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
-	"shoal/cli/command/service"
 	"shoal/cli/connect/remote"
-	"shoal/cli/format"
 	"shoal/cli/load/compose"
 	"shoal/cli/load/kube"
 	"shoal/cli/workflow/prepare"
+	"shoal/core/specdiff"
 	"shoal/internal/docker/pin"
 )
 
@@ -150,7 +149,7 @@ func checkNotAService(ctx context.Context, api *client.Client, p *compose.Projec
 }
 
 // diffFiles shows what the files say in another way than what runs.
-func diffFiles(ctx context.Context, s *command.Shell, c *composeFlags, name string) error {
+func diffFiles(ctx context.Context, s *command.Shell, c *composeFlags, name string, mask specdiff.Masker) error {
 	d := &deployFlags{compose: *c, plan: true, prune: true}
 	d.images.resolve = "changed"
 	spec, err := readStack(ctx, s, d, name)
@@ -168,7 +167,7 @@ func diffFiles(ctx context.Context, s *command.Shell, c *composeFlags, name stri
 	for i := range plan.Actions {
 		plan.Actions[i].Nodes, plan.Actions[i].Pending = nil, ""
 	}
-	return service.PrintMasked(ctx, s, name, func(w io.Writer) error { return format.WritePlan(w, plan) })
+	return showPlan(ctx, s, plan, mask, "")
 }
 
 // writeCompose prints a compose file that deploys spec again.

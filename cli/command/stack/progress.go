@@ -22,7 +22,7 @@ import (
 	"shoal/cli/format"
 	"shoal/cli/progress"
 	"shoal/core/converge"
-	"shoal/core/specdiff"
+	"shoal/core/sensitive"
 )
 
 // stackSight is what was seen of a stack at one moment.
@@ -113,14 +113,12 @@ func (p *stackProgress) restartTimeout(services []stackspec.Progress, now time.T
 	p.steps, p.lastSight = steps, now
 }
 
-// printLogs prints the output of each failed task once, without passwords from the
-// environment of the stack's tasks.
+// printLogs prints the output of each failed task once, without the sensitive values
+// of the stack's tasks.
 func (p *stackProgress) printLogs(w io.Writer, s stackSight) (printed bool) {
 	for _, t := range s.tasks {
-		if c := t.Spec.ContainerSpec; c != nil {
-			for _, value := range specdiff.Passwords(slices.Concat(c.Env, c.Command, c.Args)) {
-				p.passwords[value] = true
-			}
+		for _, value := range sensitive.InOutput(t.Spec) {
+			p.passwords[value] = true
 		}
 	}
 	logs := s.stack.FailureLogs

@@ -82,22 +82,25 @@ func historyEntries(all []stackspec.Revision, missing progress.MissingImages) (e
 
 func stackDiff(s *command.Shell) *command.Command {
 	var (
-		c composeFlags
-		f = &command.Flags{}
+		c    composeFlags
+		mask specdiff.Masker
+		f    = &command.Flags{}
 	)
 	c.add(f)
+	service.AddShowValues(f, &mask.ShowsValues)
 	return &command.Command{
 		Name: "diff", Reports: true, Operands: "[OPTIONS] STACK [REVISION [REVISION]]", Short: "Compare stack revisions, or a running stack with compose files",
 		Long: "Compares the current revision with the previous one, with the revision given, or with --compose-file.\n" +
-			"Removed lines start with '-' and added lines with '+'. Values that look like secrets are redacted.\n" +
+			"Removed lines start with '-' and added lines with '+'. Values that can be passwords are hidden.\n" +
 			"See also: shoal stack history, shoal stack plan.",
 		Flags: f, Min: 1, Max: 3, Completes: "stack",
 		Run: withValidStack(func(ctx context.Context, args []string) error {
-			if len(f.Given()) > 0 {
+			isComposeFlag := func(name string) bool { return name != "show-values" }
+			if slices.ContainsFunc(f.Given(), isComposeFlag) {
 				if len(args) > 1 {
 					return errors.New("--compose-file cannot be combined with revision numbers")
 				}
-				return diffFiles(ctx, s, &c, args[0])
+				return diffFiles(ctx, s, &c, args[0], mask)
 			}
 			api, err := s.Connect()
 			if err != nil {
@@ -120,7 +123,8 @@ func stackDiff(s *command.Shell) *command.Command {
 					return err
 				}
 			}
-			s.Report(specdiff.Masker{}.CompareStacks(from.Spec, to.Spec))
+			s.Report(mask.CompareStacks(from.Spec, to.Spec))
+			from.Spec, to.Spec = mask.Specs(from.Spec, to.Spec)
 			return service.PrintMasked(ctx, s, args[0], func(w io.Writer) error {
 				return format.WriteStackDiff(w, fmt.Sprintf("stack %s: revision %d to %d", args[0], from.Number, to.Number), from.Spec, to.Spec)
 			})

@@ -13,6 +13,7 @@ import (
 	"shoal/cli/load/compose"
 	"shoal/cli/progress"
 	"shoal/cli/project"
+	"shoal/core/specdiff"
 )
 
 func stackRollback(s *command.Shell) *command.Command {
@@ -69,7 +70,7 @@ func rollBack(ctx context.Context, s *command.Shell, api *client.Client, w progr
 		fmt.Fprintf(s.Out, "The data returns to %s\n", snapshot)
 	}
 	if o.Plan {
-		return showPlan(ctx, s, plan, "")
+		return showPlan(ctx, s, plan, specdiff.Masker{}, "")
 	}
 	return finish(ctx, s, api, w, name, &result{Plan: plan, mayHavePorts: true}, began)
 }

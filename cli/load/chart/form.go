@@ -9,7 +9,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 
-	"shoal/core/specdiff"
+	"shoal/api/appspec"
 	"shoal/dashboard/catalog"
 	"shoal/internal/text/lazyregexp"
 	"shoal/internal/text/redact"
@@ -103,7 +103,7 @@ func (f *form) addScalar(schema *jsonschema.Schema, field catalog.Field, value a
 	}
 	field.IsSecret = field.IsSecret && field.Choices == nil
 	if value != nil && !field.IsSecret {
-		field.Current = specdiff.Veil(fmt.Sprint(value))
+		field.Current = redact.HideURLPasswords(fmt.Sprint(value), appspec.Hidden)
 	}
 	if field.IsRequired {
 		f.required = append(f.required, field)

@@ -13,12 +13,13 @@ import (
 	"shoal/core/specdiff"
 )
 
-// Describer shows stored specs as compose files, without what looks like a secret. It reads no file.
+// Describer shows stored specs as compose files, without their sensitive values. It reads no file.
 type Describer struct{}
 
 // Compare returns the lines that differ, below the keys that contain them. The sign of such a key is a space.
-// It compares before it masks, so a changed password is a difference.
+// A changed password is a difference.
 func (Describer) Compare(stack string, from, to stackspec.Spec, mask specdiff.Masker) ([]specdiff.Line, error) {
+	from, to = mask.Specs(from, to)
 	before, err := documentOf(stack, from)
 	if err != nil {
 		return nil, err
@@ -28,17 +29,18 @@ func (Describer) Compare(stack string, from, to stackspec.Spec, mask specdiff.Ma
 		return nil, err
 	}
 	c := &comparison{mask: mask}
-	c.mappings("", "", before, after)
+	c.mappings("", before, after)
 	return c.lines, c.err
 }
 
 // Describe returns a whole file.
 func (Describer) Describe(stack string, spec stackspec.Spec, mask specdiff.Masker) (string, error) {
+	spec, _ = mask.Specs(spec, stackspec.Spec{})
 	document, err := documentOf(stack, spec)
 	if err != nil {
 		return "", err
 	}
-	maskNode(mask, "", "", document)
+	maskNode(mask, document)
 	return encodeNode(document)
 }
 
@@ -78,30 +80,23 @@ func encodeNode(n *yaml.Node) (string, error) {
 	return out.String(), err
 }
 
-// maskNode masks the value n of a key, which is in the mapping called parent.
-func maskNode(mask specdiff.Masker, parent, key string, n *yaml.Node) {
+// maskNode hides the sensitive values of a release.
+func maskNode(mask specdiff.Masker, n *yaml.Node) {
 	isNested := func(item *yaml.Node) bool { return item.Kind != yaml.ScalarNode }
 	switch {
 	case n.Kind == yaml.MappingNode:
 		for entry := range slices.Chunk(n.Content, 2) {
-			maskNode(mask, key, entry[0].Value, entry[1])
+			maskNode(mask, entry[1])
 			entry[0].Value = mask.Text(entry[0].Value)
 		}
 	case slices.ContainsFunc(n.Content, isNested):
 		for _, item := range n.Content {
-			maskNode(mask, parent, key, item)
+			maskNode(mask, item)
 		}
 	case n.Kind == yaml.SequenceNode:
 		maskWords(mask, n)
-	case hasUserKeys(parent):
-		_, value, _ := strings.Cut(specdiff.Veil(key+"="+mask.Text(literalOf(n))), "=")
-		setLiteral(n, value)
 	default:
-		lines := strings.Split(mask.Text(literalOf(n)), "\n")
-		for i, line := range lines {
-			lines[i] = specdiff.Veil(line)
-		}
-		setLiteral(n, strings.Join(lines, "\n"))
+		setLiteral(n, mask.Text(literalOf(n)))
 	}
 }
 
@@ -117,12 +112,6 @@ func maskWords(mask specdiff.Masker, list *yaml.Node) {
 	for i, item := range list.Content {
 		setLiteral(item, shown[i])
 	}
-}
-
-// hasUserKeys reports whether users name the keys of a mapping, so that a name can suggest a secret.
-func hasUserKeys(mapping string) bool {
-	names := []string{"environment", "x-environment", "labels", "annotations", "options", "driver_opts"}
-	return slices.Contains(names, mapping) || strings.Contains(mapping, "header")
 }
 
 func literalOf(n *yaml.Node) string { return strings.ReplaceAll(n.Value, "$$", "$") }

@@ -17,7 +17,7 @@ type comparison struct {
 	err   error
 }
 
-func (c *comparison) mappings(indent, name string, before, after *yaml.Node) {
+func (c *comparison) mappings(indent string, before, after *yaml.Node) {
 	var keys []string
 	pairs := map[string][2]*yaml.Node{}
 	for side, mapping := range []*yaml.Node{before, after} {
@@ -38,12 +38,12 @@ func (c *comparison) mappings(indent, name string, before, after *yaml.Node) {
 		case isMapping(pair[0]) && isMapping(pair[1]):
 			c.add(' ', indent, c.mask.Text(key)+":")
 			start := len(c.lines)
-			c.mappings(indent+"  ", key, pair[0], pair[1])
+			c.mappings(indent+"  ", pair[0], pair[1])
 			if isOnlyReordered := len(c.lines) == start; isOnlyReordered {
 				c.lines = c.lines[:start-1]
 			}
 		default:
-			c.replace(indent, c.entryLines(name, key, pair[0]), c.entryLines(name, key, pair[1]))
+			c.replace(indent, c.entryLines(key, pair[0]), c.entryLines(key, pair[1]))
 		}
 	}
 }
@@ -53,12 +53,12 @@ func sameNode(a, b *yaml.Node) bool {
 }
 
 // entryLines returns a key of a mapping with its masked value, or nothing if that is nil.
-func (c *comparison) entryLines(mapping, key string, value *yaml.Node) []string {
+func (c *comparison) entryLines(key string, value *yaml.Node) []string {
 	if value == nil {
 		return nil
 	}
 	entry := &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{{Kind: yaml.ScalarNode, Value: key}, value}}
-	maskNode(c.mask, "", mapping, entry)
+	maskNode(c.mask, entry)
 	text, err := encodeNode(entry)
 	c.err = cmp.Or(c.err, err)
 	return strings.Split(strings.TrimSuffix(text, "\n"), "\n")

@@ -55,15 +55,15 @@ func TestAComparisonShowsOnlyWhatDiffers(t *testing.T) {
  services:
    web:
      command:
-       - serve
--      - a
-+      - b
-       - -v
+       - (hidden)
+-      - (hidden)
++      - (hidden) (changed)
+       - (hidden)
      environment:
--      OLD: x
+-      OLD: (hidden)
 -      PASSWORD: (hidden)
-+      PASSWORD: (hidden)
-+      NEW: x`
++      PASSWORD: (hidden) (changed)
++      NEW: (hidden)`
 	lines, err := Describer{}.Compare("shop", from, to, specdiff.Masker{})
 	var got strings.Builder
 	for _, line := range lines {

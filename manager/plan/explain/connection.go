@@ -72,7 +72,7 @@ func findEnd(v *state.View, ref string) (connectionEnd, error) {
 		return connectionEnd{}, err
 	}
 	s = cmp.Or(v.PolicyOwner(s.ID), s)
-	return connectionEnd{name: s.Spec.Name, service: s, peer: s.Peer()}, nil
+	return connectionEnd{name: s.Spec.Name, service: s, peer: v.Whole().Service(s.ID).Peer()}, nil // policies select labels that viewers do not see
 }
 
 // serviceOfDomain returns the ID of the service behind NAME.STACK[.svc.cluster.local], or "".

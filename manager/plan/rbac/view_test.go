@@ -67,7 +67,7 @@ func TestViewersSeeNoValues(t *testing.T) {
 	before := dump(t, v)
 
 	filtered := View(v, &access.Rights{Role: access.Viewer})
-	if got := dump(t, filtered); strings.Contains(got, "hunter2") || strings.Contains(got, base64.StdEncoding.EncodeToString([]byte("hunter2"))) || !strings.Contains(got, "A="+Hidden) {
+	if got := dump(t, filtered); strings.Contains(got, "hunter2") || strings.Contains(got, base64.StdEncoding.EncodeToString([]byte("hunter2"))) || !strings.Contains(got, "A="+appspec.Hidden) {
 		t.Errorf("a viewer sees:\n%s", got)
 	}
 	current := &filtered.Service("shop_web").Spec

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"shoal/api"
 	"shoal/api/appspec"
-	"shoal/core/specdiff"
+	"shoal/api/stackspec"
+	"shoal/core/sensitive"
 	"shoal/internal/text/plain"
 	"shoal/manager/controller"
 	"shoal/manager/plan/query"
@@ -31,9 +33,33 @@ func Read(ctx context.Context, tail controller.Tail, v *state.View, t *state.Tas
 	if revision == nil { // its secrets are unknown
 		return ""
 	}
-	c := query.Deref(revision.Spec.TaskTemplate.ContainerSpec)
-	passwords := specdiff.Passwords(slices.Concat(c.Env, c.Command, c.Args))
-	return ReadMasked(ctx, tail, t, appspec.Mask(append(passwords, query.SecretValues(v, revision)...)...))
+	return ReadMasked(ctx, tail, t, maskOf(v, revision))
+}
+
+// MaskTestimony hides what Read hides in the output of a task and of its health checks.
+func MaskTestimony(v *state.View, t *state.Task, said api.Testimony) api.Testimony {
+	revision := v.Revision(t.ServiceID, t.Revision)
+	if revision == nil {
+		return api.Testimony{OOM: said.OOM, Missing: said.Missing}
+	}
+	mask := maskOf(v, revision)
+	for i, line := range said.Output {
+		said.Output[i] = mask.Replace(line)
+	}
+	for i, check := range said.Health {
+		said.Health[i].Output = mask.Replace(check.Output)
+	}
+	return said
+}
+
+func maskOf(v *state.View, revision *state.Revision) *strings.Replacer {
+	var variables []stackspec.Variable
+	for r := range v.StackRevisions(revision.Spec.Labels[stackspec.Label]) {
+		variables = append(variables, query.Deref(r.Inputs).Variables...)
+	}
+	values := slices.Concat(sensitive.InOutput(revision), sensitive.InOutput(variables), query.SecretValues(v, revision))
+	slices.Sort(values)
+	return appspec.Mask(slices.Compact(values)...)
 }
 
 // ReadMasked is Read for a caller that knows the sensitive values.
