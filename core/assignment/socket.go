@@ -3,14 +3,13 @@ package assignment
 import "github.com/docker/docker/api/types/swarm"
 
 // SocketLabel is the container label that selects what a task reaches through a
-// bind mount of the Docker socket.
+// writable bind mount of the Docker socket. A read-only mount always gets the read-only API.
 const SocketLabel = "shoal.docker-socket"
 
 // The values of SocketLabel.
 const (
-	SocketCluster  = "cluster"   // the node's API with full access; the default
-	SocketReadOnly = "read-only" // the node's API, to list, inspect and read logs
-	SocketEngine   = "engine"    // the node's Docker Engine, which does not know the cluster
+	SocketCluster = "cluster" // the node's API with full access; the default
+	SocketEngine  = "engine"  // the node's Docker Engine, which does not know the cluster
 )
 
 // SocketAccess returns the value of SocketLabel for c, which may be nil.

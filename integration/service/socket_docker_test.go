@@ -31,6 +31,7 @@ func dockerSocketInTasks(t *testing.T, s *harness.Site) {
 	before := containers()
 	eventsAreLocal(t, h1, h2)
 	taskFilter(t, h1)
+	readerSeesNoValues(t, h1)
 	for i, restart := range []func(*lab.Host){
 		func(*lab.Host) {},
 		func(h *lab.Host) {
@@ -56,7 +57,7 @@ func dockerSocketInTasks(t *testing.T, s *harness.Site) {
 		curlIn(t, h2, "admin", "Worker nodes can't be used", socket+"/services")
 		curlIn(t, h2, "admin", `"LocalNodeState":"active"`, socket+"/info")
 		curlIn(t, h1, "reader", "tools_prometheus", socket+"/v1.41/services")
-		curlIn(t, h1, "reader", "read-only", "-X DELETE", socket+"/services/tools_web")
+		curlIn(t, h1, "reader", "drop :ro", "-X DELETE", socket+"/services/tools_web")
 		curlIn(t, h1, "engine", `"LocalNodeState":"inactive"`, socket+"/info")
 	}
 	if after := containers(); after != before {
@@ -113,6 +114,25 @@ func eventsAreLocal(t *testing.T, manager, worker *lab.Host) {
 	events := harness.EngineDocker(t, manager, strings.Fields("exec "+local+" curl -sS "+socket+"/events?since=1&until="+until)...)
 	if !strings.Contains(events, local) || !strings.Contains(events, `"Type":"service"`) || strings.Contains(events, remote) {
 		t.Errorf("want events of services and of container %s, but not of %s:\n%s", local, remote, events)
+	}
+}
+
+// readerSeesNoValues looks for a variable and the command of an exec through a read-only mount.
+func readerSeesNoValues(t *testing.T, h *lab.Host) {
+	admin := harness.EngineDocker(t, h, "ps", "-q", "--filter", "name=tools_admin")
+	reader := harness.EngineDocker(t, h, "ps", "-q", "--filter", "name=tools_reader")
+	harness.EngineDocker(t, h, "exec", admin, "curl", "--version", "hunter2")
+	const label = `"tool":"admin"`
+	for path, want := range map[string]string{
+		"/services": label, "/tasks": label, "/v1.24/containers/json": label, "/containers/" + admin + "/json": "WORD=(hidden)",
+		"/networks": "tools_default", "/nodes": h.Name, "/images/lab/prometheus:debian/json": "RootFS", "/volumes": "Volumes",
+		"/containers/missing/json": "No such container", "/swarm": "drop :ro",
+		fmt.Sprint("/events?since=1&until=", time.Now().Unix()+1): "exec_start: (hidden)",
+	} {
+		got := harness.EngineDocker(t, h, strings.Fields("exec "+reader+" curl -sS "+socket+path)...)
+		if !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
+			t.Errorf("%s: want %s without the password:\n%s", path, want, got)
+		}
 	}
 }
 

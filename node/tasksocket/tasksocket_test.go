@@ -2,6 +2,7 @@ package tasksocket
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -15,7 +16,7 @@ func newServer(t *testing.T) *Server {
 	dir := t.TempDir()
 	cfg := Config{
 		Socket: filepath.Join(dir, "s.sock"), EngineSocket: filepath.Join(dir, "e.sock"), Log: slog.New(slog.DiscardHandler),
-		API: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}),
+		API: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "null\n") }),
 	}
 	for path, mode := range map[string]os.FileMode{cfg.Socket: 0o600, cfg.EngineSocket: 0o660} {
 		if err := os.WriteFile(path, nil, 0); err != nil {
@@ -98,6 +99,7 @@ func TestAccess(t *testing.T) {
 		{"GET", "/v1.41/swarm", clusterSocket},
 		{"GET", "/services/..%2Fswarm", clusterSocket},
 		{"GET", "/configs", clusterSocket},
+		{"GET", "/containers/db/top?ps_args=e", clusterSocket},
 		{"GET", "/containers/db/archive?path=/run/secrets", clusterSocket},
 		{"GET", "/containers/db/export", clusterSocket},
 		{"GET", "/containers/db/attach/ws", clusterSocket},

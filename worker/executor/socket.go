@@ -22,14 +22,13 @@ type Sockets interface {
 	Reconnect(pid int, source, target string) error
 }
 
-// withSockets points the task's mounts of the Docker socket at the node's API.
+// withSockets points the task's mounts of the Docker socket at the node's API. A read-only mount gets the
+// read-only socket whatever the label says, because the kernel does not restrict the use of a socket.
 func (e *Executor) withSockets(t assignment.Task, s engine.Spec) (engine.Spec, error) {
 	access := assignment.SocketAccess(t.Spec.Task.ContainerSpec)
-	readOnly := access != assignment.SocketCluster // an unknown value may be a restriction
+	isRestricted := access != assignment.SocketCluster && access != assignment.SocketEngine // an unknown value may be a restriction
 	switch {
-	case access == assignment.SocketEngine:
-		return s, nil
-	case e.cfg.Sockets == nil && readOnly:
+	case e.cfg.Sockets == nil && isRestricted:
 		return s, apierr.Precondition("a read-only Docker socket is not available on this node")
 	case e.cfg.Sockets == nil:
 		return s, nil
@@ -37,7 +36,9 @@ func (e *Executor) withSockets(t assignment.Task, s engine.Spec) (engine.Spec, e
 	host := *s.HostConfig
 	host.Mounts = slices.Clone(host.Mounts)
 	for i, m := range host.Mounts {
-		if m.Type != mount.TypeBind {
+		readOnly := m.ReadOnly || isRestricted
+		keepsEngine := access == assignment.SocketEngine && !readOnly
+		if m.Type != mount.TypeBind || keepsEngine {
 			continue
 		}
 		source, err := e.cfg.Sockets.Substitute(m.Source, readOnly)
@@ -45,7 +46,7 @@ func (e *Executor) withSockets(t assignment.Task, s engine.Spec) (engine.Spec, e
 			return s, fmt.Errorf("mount %s: %w", m.Source, err)
 		}
 		if source != "" {
-			host.Mounts[i] = mount.Mount{Type: mount.TypeBind, Source: source, Target: m.Target, ReadOnly: m.ReadOnly || readOnly}
+			host.Mounts[i] = mount.Mount{Type: mount.TypeBind, Source: source, Target: m.Target, ReadOnly: readOnly}
 		}
 	}
 	s.HostConfig = &host

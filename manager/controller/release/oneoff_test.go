@@ -38,7 +38,7 @@ func TestOneOffLivesAsLongAsItsClient(t *testing.T) {
 		content := chart("endless")
 		content.Spec.Services[0].EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 80, PublishedPort: 80}}}
 		content.Spec.Services[0].TaskTemplate.Networks[0].Aliases = []string{"web"}
-		content.Spec.Services[0].TaskTemplate.ContainerSpec.Labels = map[string]string{"traefik.enable": "true", assignment.SocketLabel: "read-only"}
+		content.Spec.Services[0].TaskTemplate.ContainerSpec.Labels = map[string]string{"traefik.enable": "true", assignment.SocketLabel: "engine"}
 		c.succeeds("", c.deploy(content))
 		c.starts()
 
@@ -48,7 +48,7 @@ func TestOneOffLivesAsLongAsItsClient(t *testing.T) {
 			t.Fatalf("%+v has the service %+v", o, s)
 		}
 		c.equal("labels", fmt.Sprint(c.store.View().Service(o.ServiceID).Spec.TaskTemplate.ContainerSpec.Labels),
-			"map[shoal.docker-socket:read-only shoal.one-off:shop_web]")
+			"map[shoal.docker-socket:engine shoal.one-off:shop_web]")
 		renew := func() { o = c.renew(o, o.TaskID) }
 		c.start("", c.deploy(chart("web:2"))) // it neither prunes the task nor waits for it
 		c.equal("error", c.finish(renew).Error, "")

@@ -36,6 +36,7 @@ func rules() []rule {
 		{check: func(a *admission) error { return resolveValues(a.view, &a.Spec, a.Known) }},
 		{check: (*admission).checkName},
 		{check: (*admission).checkOneOff},
+		{check: (*admission).checkSocket, skipOnRollback: true},
 		{check: (*admission).checkNetworkPolicy},
 		{check: (*admission).activateRoutes},
 		{check: (*admission).checkAuthServices, skipOnRollback: true},
@@ -111,6 +112,14 @@ func (a *admission) checkOneOff() error {
 		return apierr.Conflict(`service %s is a one-off task, which cannot be updated: stop it with "shoal service rm %[1]s"`, a.old.Spec.Name)
 	}
 	return nil
+}
+
+// checkSocket leaves out one-off tasks, which inherit the label.
+func (a *admission) checkSocket() error {
+	if a.OneOff != nil {
+		return nil
+	}
+	return validate.SocketAccess(a.Spec.TaskTemplate.ContainerSpec, query.Deref(a.old).Spec.TaskTemplate.ContainerSpec)
 }
 
 // checkCycle refuses new dependencies that form a cycle with those of other services.

@@ -19,11 +19,19 @@ func validateSocketLabel(spec *swarm.ServiceSpec) error {
 		return apierr.At("Labels", apierr.Invalid(
 			"Labels: %s is a container label: set it with --container-label, or under labels instead of deploy.labels", assignment.SocketLabel))
 	}
-	if !slices.Contains([]string{assignment.SocketCluster, assignment.SocketReadOnly, assignment.SocketEngine}, access) {
-		return apierr.At("TaskTemplate.ContainerSpec.Labels",
-			apierr.Invalid("ContainerSpec.Labels: %s is %q: use cluster, read-only or engine", assignment.SocketLabel, access))
-	}
 	return nil
+}
+
+// SocketAccess checks a value of the socket label that old, which may be nil, does not have already.
+// Nodes give the read-only socket to a task with any other value.
+func SocketAccess(spec, old *swarm.ContainerSpec) error {
+	access := assignment.SocketAccess(spec)
+	if slices.Contains([]string{assignment.SocketCluster, assignment.SocketEngine, assignment.SocketAccess(old)}, access) {
+		return nil
+	}
+	return apierr.At("TaskTemplate.ContainerSpec.Labels", apierr.Invalid(
+		"ContainerSpec.Labels: %s is %q: use cluster or engine; for a read-only socket, remove the label and add :ro to the mount",
+		assignment.SocketLabel, access))
 }
 
 // unusedSocketLabel reports whether c has the socket label but mounts no socket.

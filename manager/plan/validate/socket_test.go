@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 
@@ -11,12 +12,12 @@ import (
 )
 
 func TestSocketLabel(t *testing.T) {
-	for _, c := range []struct{ container, service, source, refusal, warning string }{
-		{container: "read-only", source: "/var/run/docker.sock"},
+	for _, c := range []struct{ container, before, service, source, refusal, warning string }{
+		{container: "read-only", before: "read-only", source: "/var/run/docker.sock"},
 		{container: "engine", service: "engine", source: "/var/run/docker.sock"},
-		{container: "readonly", source: "/var/run/docker.sock", refusal: "use cluster, read-only or engine"},
+		{container: "read-only", source: "/var/run/docker.sock", refusal: "add :ro to the mount"},
 		{service: "read-only", source: "/var/run/docker.sock", refusal: "is a container label"},
-		{container: "read-only", source: "/var/run", warning: "not its directory"},
+		{container: "engine", source: "/var/run", warning: "not its directory"},
 		{source: "/var/run/", warning: "only the node's engine"},
 		{source: "/run", warning: "only the node's engine"},
 		{source: "/run/udev"},
@@ -28,7 +29,9 @@ func TestSocketLabel(t *testing.T) {
 		if c.service != "" {
 			spec.Labels = map[string]string{assignment.SocketLabel: c.service}
 		}
-		if err := validateSocketLabel(spec); (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+		old := &swarm.ContainerSpec{Labels: map[string]string{assignment.SocketLabel: c.before}}
+		err := cmp.Or(validateSocketLabel(spec), SocketAccess(spec.TaskTemplate.ContainerSpec, old))
+		if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
 			t.Errorf("%+v: %v", c, err)
 		}
 		if got := strings.Join(ServiceWarnings(spec), "\n"); (got == "") != (c.warning == "") || !strings.Contains(got, c.warning) {
