@@ -3,14 +3,10 @@ package upgradenote
 import (
 	"context"
 
-	"github.com/docker/docker/api/types/swarm"
-
-	"shoal/api"
 	"shoal/api/access"
 	"shoal/api/client"
 	"shoal/api/gitspec"
 	"shoal/api/ingress"
-	"shoal/core/publicport"
 )
 
 // condition is what a cluster must have for a note to apply.
@@ -24,6 +20,14 @@ const (
 	hasPublicDatabases
 	hasPrivateNames
 	hasReopenedRoutes
+	hasUnconfirmedAccess
+	hasReadOnlySockets
+	hasRoutersUnderPolicy
+	hasLANNetworks
+	hasUnlistedCertificates
+	hasClearText
+	hasScopedDeployers
+	hasViewers
 )
 
 // affected has the names of the objects for which each condition holds. One that cannot be read has no entry.
@@ -39,7 +43,7 @@ func findAffected(ctx context.Context, manager *client.Client) affected {
 	found := affected{}
 	if stored, err := manager.RouteSettings(ctx); err == nil {
 		isBasic := stored.Settings.TraefikLabels && stored.Settings.TraefikMode != ingress.TraefikFull
-		found[hasBasicTraefikMode] = namesOf([]bool{isBasic}, func(is bool) (string, bool) { return "the route settings", is })
+		found[hasBasicTraefikMode] = nameIf(isBasic, "the route settings")
 	}
 	if sources, err := manager.ListGitSources(ctx); err == nil {
 		found[hasLenientGitSources] = namesOf(sources, func(s gitspec.Source) (string, bool) { return s.Stack, !s.Strict })
@@ -47,22 +51,9 @@ func findAffected(ctx context.Context, manager *client.Client) affected {
 	if providers, err := manager.ListProviders(ctx); err == nil {
 		found[hasProvidersWithoutMatch] = namesOf(providers, func(p access.Provider) (string, bool) { return p.Name, p.Match == "" })
 	}
-	if services, err := manager.ListServices(ctx, swarm.ServiceListOptions{}); err == nil {
-		found[hasPublicDatabases] = namesOf(services, publishesDatabase)
-	}
-	if status, err := manager.ListRoutes(ctx); err == nil {
-		found[hasPrivateNames] = namesOf(status.Routes, func(r ingress.RouteStatus) (string, bool) {
-			return r.Match(), len(r.WithDefaultAccess().Allow) > len(r.Allow)
-		})
-	}
-	if problems, err := manager.Problems(ctx); err == nil {
-		found[hasReopenedRoutes] = namesOf(problems, func(p api.Problem) (string, bool) { return p.Object.Name, p.Kind == "route.unprotected" })
-	}
+	found.addTraffic(ctx, manager)
+	found.addCredentials(ctx, manager)
 	return found
-}
-
-func publishesDatabase(s api.Service) (name string, is bool) {
-	return s.Spec.Name, s.Spec.EndpointSpec != nil && len(publicport.Unaccepted(s.Spec.Labels, s.Spec.EndpointSpec.Ports)) > 0
 }
 
 // namesOf returns the names of the objects that a test selects.
@@ -73,4 +64,11 @@ func namesOf[T any](objects []T, test func(T) (name string, isSelected bool)) (n
 		}
 	}
 	return names
+}
+
+func nameIf(isSelected bool, name string) []string {
+	if !isSelected {
+		return nil
+	}
+	return []string{name}
 }

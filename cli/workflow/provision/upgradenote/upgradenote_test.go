@@ -145,6 +145,15 @@ func TestNotesNameWhatTheyAffect(t *testing.T) {
 	for _, c := range []struct{ resource, response, want string }{
 		{"services", `[{"Spec":{"Name":"db","EndpointSpec":{"Ports":[{"TargetPort":5432}]}}}, {"Spec":{"Name":"web"}}]`, "`postgres-ha`. This affects db."},
 		{"routes", `{"Routes":[{"Host":"a.lan","Port":80}, {"Host":"b.lan","Port":80,"Allow":["0.0.0.0/0"]}, {"Host":"c.test","Port":80}]}`, "This affects a.lan."},
+		{"services", `[{"Spec":{"Name":"ui","TaskTemplate":{"ContainerSpec":{"Mounts":[{"Source":"/run/docker.sock","ReadOnly":true}]}}}},
+			{"Spec":{"Name":"rw","TaskTemplate":{"ContainerSpec":{"Mounts":[{"Source":"/run/docker.sock"}]}}}}]`, "with `:ro`. This affects ui."},
+		{"services", `[{"Spec":{"Name":"vpn","TaskTemplate":{"ContainerSpec":{"CapabilityAdd":["CAP_NET_ADMIN"]},"Networks":[{"Target":"n"}]}}},
+			{"Spec":{"Name":"db","NetworkPolicy":{},"TaskTemplate":{"Networks":[{"Target":"n"}]}}}]`, "in the kernel. This affects vpn."},
+		{"networks", `[{"Name":"lan","Driver":"macvlan","Scope":"swarm"}, {"Name":"back","Driver":"overlay","Scope":"swarm"}]`, "This affects lan."},
+		{"swarm", `{}`, "upgraded. This affects all nodes."},
+		{"tokens", `[{"Name":"wall","Role":"viewer"}, {"Name":"root","Role":"admin"}]`, "your labels. This affects wall."},
+		{"tokens", `[{"Name":"ci","Role":"deployer","Stacks":["shop"]}, {"Name":"root","Role":"admin"}]`, "stack. This affects ci."},
+		{"audit", `[{"What":["certificate for client laptop"]}]`, "for workers. This affects laptop."},
 		{"problems", `[{"kind":"route.unprotected","object":{"name":"web"}}, {"kind":"node.down"}]`, "restrictions. This affects web."},
 	} {
 		if out := printed(t, map[string]string{c.resource: c.response}, upgrade); !strings.Contains(out, c.want) {
