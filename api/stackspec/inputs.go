@@ -104,6 +104,8 @@ type StoredInputs struct {
 	Commit   Commit `json:",omitzero"`
 	// Inputs is nil if the stack has never been deployed with any.
 	Inputs *Inputs `json:",omitempty"`
+	// IsFromOthers means that a limited credential has stored Inputs, and that the caller has other rights.
+	IsFromOthers bool `json:",omitempty"`
 	// HasSource means that the stack follows a Git source.
 	HasSource bool `json:",omitempty"`
 	// Drifted names the services that were changed outside a deploy.

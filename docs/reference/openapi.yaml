@@ -4766,6 +4766,8 @@ components:
           type: boolean
         Inputs:
           $ref: '#/components/schemas/stackspec.Inputs'
+        IsFromOthers:
+          type: boolean
         Revision:
           format: int64
           type: integer

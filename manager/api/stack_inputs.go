@@ -23,6 +23,9 @@ func (a *API) stackInputs(w http.ResponseWriter, r *http.Request, v *state.View)
 	if query.Deref(v.Release(name)).OwnsStack {
 		out.Inputs = deploy.WithoutFiles(v, name)
 	}
+	storer := query.Deref(out.Inputs).Rights
+	isLimited := storer != nil && !storer.Unrestricted()
+	out.IsFromOthers = isLimited && !state.SameJSON(storer, authz.CallerOf(r.Context()).Rights)
 	out.HasSource = v.GitSource(name) != nil
 	out.Commit = query.Deref(v.StackRevision(name, out.Revision)).Commit
 	for s := range v.ServicesOfStack(name) {

@@ -60,6 +60,7 @@ func loadProject(ctx context.Context, s *command.Shell, d *deployFlags, options 
 	options.IsSource = s.IsSource
 	if d.stored != nil {
 		options.Stored = d.stored.Inputs
+		options.IsStoredByOthers = d.stored.IsFromOthers
 	}
 	options.RefusesOverride = options.Stored == nil
 	p, err := compose.Load(ctx, options)

@@ -68,6 +68,7 @@ func loadUndeployed(ctx context.Context, s *command.Shell, api *client.Client, d
 	}
 	d.stored = &stored
 	options := compose.Options{Stack: ref.stack, Env: os.Environ(), Stored: stored.Inputs, TrustsCheckout: d.compose.trustsCheckout}
+	options.IsStoredByOthers = stored.IsFromOthers
 	if options.Decrypt, err = d.compose.ageKey.Decrypter(s); err != nil {
 		return nil, err
 	}

@@ -117,3 +117,26 @@ func (m *memory) trusts(o Options, file string) bool {
 	isKnown := slices.Contains(m.substituted, file) || slices.Contains(m.stored.Trusted, m.fileID(file))
 	return isKnown || checkout.IsCommitted(m.pathOf(file))
 }
+
+// checkRememberedPaths keeps the stored paths from selecting a private file of this user, such as the env file of another stack.
+func (o Options) checkRememberedPaths() error {
+	const message = "a limited token has chosen %s for this stack, and could read its content after the deploy: if it is the right file, name it with %s"
+	if o.remembersFiles {
+		for i, name := range o.Stored.ComposeFiles {
+			if !filepath.IsLocal(filepath.Join(o.Stored.Subdirectory, filepath.FromSlash(name))) {
+				return fmt.Errorf(message, o.Files[i], "-c")
+			}
+		}
+	}
+	if !o.remembersEnvFiles {
+		return nil
+	}
+	for _, path := range o.EnvFiles {
+		_, err := os.Stat(path)
+		isDefault := path == filepath.Join(o.projectDir, ".env")
+		if err == nil && !isDefault && !checkout.IsCommitted(path) {
+			return fmt.Errorf(message, path, "--env-file")
+		}
+	}
+	return nil
+}

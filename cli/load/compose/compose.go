@@ -47,6 +47,8 @@ type Options struct {
 
 	// Stored are the inputs of the stack's last deploy, if it has had one. They supply what the other options lack.
 	Stored *stackspec.Inputs
+	// IsStoredByOthers means that the paths in Stored are the choice of a limited credential, which can read back what they lead to.
+	IsStoredByOthers bool
 	// Replays reads the files of Stored, and no others.
 	Replays bool
 	// IsSource means that the files are a commit of a Git source, which chooses its own compose files and profiles.

@@ -68,6 +68,9 @@ func (o Options) withRemembered() (Options, error) {
 	if len(o.Profiles) == 0 && !o.IsSource {
 		o.Profiles = stored.Profiles
 	}
+	if err == nil && o.IsStoredByOthers && !o.Replays && !o.IsSource {
+		err = o.checkRememberedPaths()
+	}
 	return o, err
 }
 

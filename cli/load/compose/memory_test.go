@@ -108,6 +108,22 @@ func TestADeployUsesTheFilesOfTheLastOne(t *testing.T) {
 	h.expect(Options{Files: []string{"compose.yaml"}}, "MODE=dev PW=hunter2")
 }
 
+func TestALimitedTokenChoosesNoPrivateFile(t *testing.T) {
+	h := &history{t: t}
+	h.enter(shopFiles(), checkoutFiles{"prod.env": "PW=decoy"})
+	h.expect(Options{EnvFiles: []string{"prod.env"}}, "MODE=dev PW=decoy")
+	h.enter(shopFiles())
+	h.expect(Options{IsStoredByOthers: true}, "MODE=dev PW=decoy", "the stack's copy of prod.env")
+	h.edit("prod.env", "PW=hunter2")
+	h.expect(Options{IsStoredByOthers: true}, "refused", "a limited token has chosen", "--env-file")
+	h.expect(Options{IsStoredByOthers: true, EnvFiles: []string{"prod.env"}}, "MODE=dev PW=hunter2")
+
+	h.enter(checkoutFiles{"shop/compose.yaml": "", "other/compose.yaml": shopFiles()["compose.yaml"]})
+	t.Chdir("shop")
+	h.stored.Subdirectory = "../other"
+	h.expect(Options{IsStoredByOthers: true}, "refused", "a limited token has chosen", "-c")
+}
+
 func TestAnOverrideFileMustBeChosen(t *testing.T) {
 	h := &history{t: t}
 	h.enter(shopFiles(), checkoutFiles{".env": "PW=1", "compose.override.yaml": "services: {app: {environment: {DEBUG: 'yes'}}}"})
