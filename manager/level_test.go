@@ -73,10 +73,10 @@ func TestFinalizationEncryptsUnlessAUserHasDeclined(t *testing.T) {
 		"switching back":       {level: released, transport: switchingBack, want: switchingBack},
 		"a later upgrade":      {level: released + 1},
 	} {
-		cluster := &state.Cluster{ClusterInfo: swarm.ClusterInfo{ID: "c1"}, FeatureLevel: c.level, Transport: c.transport}
+		cluster := &state.Cluster{ID: "c1", FeatureLevel: c.level, Transport: c.transport}
 		for _, choice := range c.choices {
 			v := statetest.View(cluster)
-			sent := api.SwarmSpec{Transport: api.Transport{Encrypt: &choice}}
+			sent := api.SwarmSpec{Encrypt: &choice}
 			changes, err := control.PlanSwarmUpdate(v, v.Cluster().Version.Index, sent, control.Rekeying{})
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)

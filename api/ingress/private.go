@@ -6,26 +6,26 @@ import (
 	"strings"
 )
 
-// privateDomains are reserved for private networks, or are in common use there and never delegated.
-var privateDomains = []string{"corp", "home", "home.arpa", "internal", "intranet", "lan", "local", "localdomain", "localhost", "private"}
-
 // privateSubnets include loopback, and the shared address space of VPNs such as Tailscale.
-var privateSubnets = []netip.Prefix{
-	netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("127.0.0.0/8"),
-	netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.168.0.0/16"),
-	netip.MustParsePrefix("::1/128"), netip.MustParsePrefix("fc00::/7"), netip.MustParsePrefix("fe80::/10"),
+func privateSubnets() []netip.Prefix {
+	return []netip.Prefix{
+		netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("127.0.0.0/8"),
+		netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.168.0.0/16"),
+		netip.MustParsePrefix("::1/128"), netip.MustParsePrefix("fc00::/7"), netip.MustParsePrefix("fe80::/10"),
+	}
 }
 
-// HasPrivateName reports whether the host is in a domain that only private networks resolve.
-func (r Route) HasPrivateName() bool {
-	return slices.ContainsFunc(privateDomains, func(domain string) bool { return strings.HasSuffix("."+r.Host, "."+domain) })
+// hasPrivateName reports whether the domain of the host is reserved for private networks, or common there and never delegated.
+func (r Route) hasPrivateName() bool {
+	domains := []string{"corp", "home", "home.arpa", "internal", "intranet", "lan", "local", "localdomain", "localhost", "private"}
+	return slices.ContainsFunc(domains, func(domain string) bool { return strings.HasSuffix("."+r.Host, "."+domain) })
 }
 
 // WithDefaultAccess limits a route with a private name to private clients, unless it has Allow.
 // The name alone protects nothing, because any client can send it to the address of a node.
 func (r Route) WithDefaultAccess() Route {
-	if reachesTasks := r.Port != 0; reachesTasks && len(r.Allow) == 0 && r.HasPrivateName() {
-		r.Allow = slices.Clone(privateSubnets)
+	if reachesTasks := r.Port != 0; reachesTasks && len(r.Allow) == 0 && r.hasPrivateName() {
+		r.Allow = privateSubnets()
 	}
 	return r
 }

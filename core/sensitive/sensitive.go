@@ -102,8 +102,8 @@ func (e editor) visit(v reflect.Value) {
 	case reflect.Struct:
 		e.editSpec(v.Addr().Interface())
 		e.editEngineObject(v.Addr().Interface())
-		for i := range v.NumField() {
-			if field := v.Field(i); field.CanSet() {
+		for _, field := range v.Fields() {
+			if field.CanSet() {
 				e.visit(field)
 			}
 		}

@@ -212,7 +212,7 @@ func TestViewersAndPlansShowNoPassword(t *testing.T) {
 		browser.await(t, "<strong>vic</strong>", func() (*http.Response, error) {
 			return browser.PostForm(browser.url+"/login", url.Values{"token": {token}})
 		})
-		for _, page := range strings.Fields(`/ /applications /timeline/entries /secrets /failures /volumes /networks /routes /why/shop_web /why/broken_job
+		for page := range strings.FieldsSeq(`/ /applications /timeline/entries /secrets /failures /volumes /networks /routes /why/shop_web /why/broken_job
 			/stacks/shop /stacks/shop/definition /stacks/shop/diff /services/shop_web /services/shop_scaled /services/shop_web/history
 			/services/shop_web/diff /services/shop_web/containers /services/shop_probed/containers /services/shop_web/variables
 			/services/broken_job/failures /tasks/` + task + " /tasks/" + failed) {

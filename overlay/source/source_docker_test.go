@@ -43,9 +43,11 @@ func zeros(count int) []byte   { return make([]byte, count) }
 func ipv4(from string) []byte {
 	return slices.Concat(etherType(unix.ETH_P_IP), zeros(12), addr(from), zeros(4))
 }
+
 func arp(from string) []byte {
 	return slices.Concat(etherType(unix.ETH_P_ARP), zeros(14), addr(from), zeros(10))
 }
+
 func tagged(rest []byte) []byte { return slices.Concat(etherType(unix.ETH_P_8021Q), zeros(2), rest) }
 
 func ipv6(from string, icmp ...byte) []byte {

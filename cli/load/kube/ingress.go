@@ -44,7 +44,7 @@ func (t *translator) ingressRules(o *object, spec *networkingv1.IngressSpec, hos
 		}
 	}
 	class := cmp.Or(valueOf(spec.IngressClassName), o.meta.Annotations[classAnnotation])
-	if len(base.Allow) == 0 && !slices.Contains(publicIngressClasses, class) {
+	if len(base.Allow) == 0 && !isPublicIngressClass(class) {
 		base.err = cmp.Or(base.err, notPublic(class, "remove it, or add the annotation "+nginxPrefix+"allowlist-source-range"))
 	}
 	for i, rule := range orZero(spec.Rules) {
@@ -67,8 +67,10 @@ func (t *translator) ingressRules(o *object, spec *networkingv1.IngressSpec, hos
 	return rules
 }
 
-// publicIngressClasses are the default names of controllers that serve everybody. That of AWS, alb, is internal by default.
-var publicIngressClasses = []string{"", "contour", "gce", "haproxy", "kong", "nginx", "public", "shoal", "traefik"}
+// isPublicIngressClass accepts the default names of controllers that serve everybody. That of AWS, alb, is internal by default.
+func isPublicIngressClass(class string) bool {
+	return slices.Contains([]string{"", "contour", "gce", "haproxy", "kong", "nginx", "public", "shoal", "traefik"}, class)
+}
 
 var privateClass = lazyregexp.New(`(?i)internal|private|intranet|vpn|tailscale|rilb`)
 

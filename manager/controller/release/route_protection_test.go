@@ -30,7 +30,7 @@ func (c *cluster) withRoutes(list string) func(*stackspec.Spec) {
 func (c *cluster) access() string {
 	var routes []string
 	for _, r := range c.routeStatus().Routes {
-		routes = append(routes, r.Route.String())
+		routes = append(routes, r.String())
 	}
 	slices.Sort(routes)
 	return strings.Join(routes, " ")
