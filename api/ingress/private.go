@@ -15,10 +15,11 @@ func privateSubnets() []netip.Prefix {
 	}
 }
 
-// hasPrivateName reports whether the domain of the host is reserved for private networks, or common there and never delegated.
+// hasPrivateName reports whether the host has no domain, or one that is reserved for private networks, or common there and never delegated.
 func (r Route) hasPrivateName() bool {
 	domains := []string{"corp", "home", "home.arpa", "internal", "intranet", "lan", "local", "localdomain", "localhost", "private"}
-	return slices.ContainsFunc(domains, func(domain string) bool { return strings.HasSuffix("."+r.Host, "."+domain) })
+	isSingleLabel := !strings.ContainsAny(r.Host, ".:*")
+	return isSingleLabel || slices.ContainsFunc(domains, func(domain string) bool { return strings.HasSuffix("."+r.Host, "."+domain) })
 }
 
 // WithDefaultAccess limits a route with a private name to private clients, unless it has Allow.
@@ -29,3 +30,6 @@ func (r Route) WithDefaultAccess() Route {
 	}
 	return r
 }
+
+// HasDefaultPrivateAccess reports whether the allow list of an active route is that of WithDefaultAccess.
+func (r Route) HasDefaultPrivateAccess() bool { return slices.Equal(r.Allow, privateSubnets()) }

@@ -55,8 +55,8 @@ func Refusal(service string, p swarm.PortConfig) string {
 	if p.PublishedPort != 0 {
 		mapping = text(p.PublishedPort) + mapping
 	}
-	return fmt.Sprintf(`port %d would open %s to the internet, even with ufw: leave it out, because other services and "shoal port-forward %s %[1]d" `+
-		`do not need it; or write "127.0.0.1:%[4]s" for its node only, or "0.0.0.0:%[4]s" for everybody`,
+	return fmt.Sprintf(`port %d is usually that of %s, and would be open to the internet, even with ufw: write "127.0.0.1:%[4]s" for its `+
+		`node only, or "0.0.0.0:%[4]s" for everybody; or leave it out, because other services and "shoal port-forward %[3]s %[1]d" do not need it`,
 		p.TargetPort, datapath.Database(p.TargetPort), service, mapping)
 }
 

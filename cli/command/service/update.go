@@ -46,7 +46,7 @@ func serviceUpdate(s *command.Shell) *command.Command {
 }
 
 // check refuses what is wrong whatever the service is.
-func (u *updateFlags) check() error {
+func (u *updateFlags) check(ref string) error {
 	if u.rollback {
 		alone := []string{"rollback", "detach", "quiet", "wait-timeout"}
 		for _, name := range u.Given() {
@@ -62,13 +62,14 @@ func (u *updateFlags) check() error {
 	}
 	// What apply refuses for any service, it refuses for an empty one.
 	empty := newSpec()
+	empty.Name = ref
 	probe := *u.serviceFlags
 	probe.generic.rm = nil
 	return probe.apply(&empty)
 }
 
 func runServiceUpdate(ctx context.Context, s *command.Shell, apiClient *client.Client, u *updateFlags, ref string) error {
-	if err := u.check(); err != nil {
+	if err := u.check(ref); err != nil {
 		return err
 	}
 	var warnings []string

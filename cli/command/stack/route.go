@@ -48,8 +48,11 @@ func printRoutes(ctx context.Context, s *command.Shell, api *client.Client, serv
 }
 
 func routeLine(r ingress.RouteStatus, failure string) string {
-	if failure = cmp.Or(r.Blocked, failure); failure == "" {
-		return fmt.Sprintf("%s is reachable at %s\n", r.Service, r.URL)
+	switch failure = cmp.Or(r.Blocked, failure); {
+	case failure != "":
+		return fmt.Sprintf("%s is routed at %s, but %s\n", r.Service, r.URL, failure)
+	case r.HasDefaultPrivateAccess():
+		return fmt.Sprintf("%s is reachable at %s from private addresses\n", r.Service, r.URL)
 	}
-	return fmt.Sprintf("%s is routed at %s, but %s\n", r.Service, r.URL, failure)
+	return fmt.Sprintf("%s is reachable at %s\n", r.Service, r.URL)
 }

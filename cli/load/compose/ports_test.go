@@ -39,8 +39,8 @@ func TestMistakeInAPortRangeIsReportedBriefly(t *testing.T) {
 
 func TestADatabasePortNeedsAnAddress(t *testing.T) {
 	for keys, test := range map[string]struct{ label, refusal string }{
-		`ports: ["15432:5432"]`:                                         {refusal: `"shoal port-forward app_db 5432" do not need it; or write "127.0.0.1:15432:5432" for its node only, or "0.0.0.0:15432:5432"`},
-		`ports: [6379]`:                                                 {refusal: `Redis to the internet`},
+		`ports: ["15432:5432"]`:                                         {refusal: `"127.0.0.1:15432:5432" for its node only, or "0.0.0.0:15432:5432"`},
+		`ports: [6379]`:                                                 {refusal: `"shoal port-forward app_db 6379"`},
 		`ports: [{target: 3306, mode: host}]`:                           {refusal: `"0.0.0.0::3306"`},
 		`ports: ["6379-6381:6379-6381"]`:                                {refusal: `port 6379`},
 		`ports: ["0.0.0.0:5432:5432", "6379"]`:                          {refusal: `port 6379`},

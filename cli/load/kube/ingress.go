@@ -45,7 +45,7 @@ func (t *translator) ingressRules(o *object, spec *networkingv1.IngressSpec, hos
 	}
 	class := cmp.Or(valueOf(spec.IngressClassName), o.meta.Annotations[classAnnotation])
 	if len(base.Allow) == 0 && !isPublicIngressClass(class) {
-		base.err = cmp.Or(base.err, notPublic(class, "remove it, or add the annotation "+nginxPrefix+"allowlist-source-range"))
+		base.err = cmp.Or(base.err, notPublic(class, "remove the class, or add the annotation "+nginxPrefix+"allowlist-source-range"))
 	}
 	for i, rule := range orZero(spec.Rules) {
 		r := base

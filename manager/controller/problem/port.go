@@ -31,8 +31,9 @@ func exposedDatabases(f facts) (found []condition) {
 		found = append(found, condition{
 			key: "exposed/" + s.ID, object: serviceObject(s), stack: stackOf(s),
 			summary: fmt.Sprintf("service %s publishes %s on all addresses, regardless of ufw", s.Spec.Name, datapath.Database(ports[0].TargetPort)),
-			cause:   "other services do not need a published port. If it is meant to be public, give the service the label " + label,
-			fix:     "shoal service update " + strings.Join(removals, " ") + " " + s.Spec.Name,
+			cause: "other services do not need a published port, so remove it, also from the compose file. " +
+				"If it is meant to be public, add " + label + " to deploy.labels, or with --label-add",
+			fix: "shoal service update " + strings.Join(removals, " ") + " " + s.Spec.Name,
 		})
 	}
 	return found

@@ -147,7 +147,7 @@ func TestAnAutomaticRollbackKeepsTheSecretOfALogin(t *testing.T) {
 func TestAPrivateNameAcceptsPrivateClients(t *testing.T) {
 	public := netip.MustParseAddr("203.0.113.7")
 	for route, acceptsPublic := range map[string]bool{
-		"api.internal:80": false, "*.home.arpa:80,tls=off": false, "api.internal:80,allow=0.0.0.0/0": true,
+		"api.internal:80": false, "wiki:80": false, "*.home.arpa:80,tls=off": false, "api.internal:80,allow=0.0.0.0/0": true,
 		"internal.example.com:80": true, "shop.plan:80": true,
 	} {
 		t.Run(route, func(t *testing.T) {
