@@ -4,6 +4,7 @@
 package engineproxy
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -20,6 +21,9 @@ import (
 	"shoal/internal/net/httperr"
 	"shoal/manager/remote/relay"
 )
+
+// maxBufferedBytes is more than the JSON of a request has. The engine reads an archive before it responds.
+const maxBufferedBytes = 64 << 10
 
 // Proxy passes calls that are not about the cluster to the local Docker
 // Engine: streams and hijacked connections included.
@@ -66,6 +70,16 @@ func New(socket string, log *slog.Logger) *Proxy {
 func (e *Proxy) Close() { e.transport.CloseIdleConnections() }
 
 func (e *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// The engine responds to some requests, such as a push, without reading their body. The server then closes
+	// that body, and a transport that is still reading it would end the response early.
+	if r.ContentLength > 0 && r.ContentLength <= maxBufferedBytes {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			httperr.WriteStatus(w, http.StatusBadRequest, fmt.Errorf("read the request: %w", err))
+			return
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+	}
 	e.proxy.ServeHTTP(w, r)
 }
 
