@@ -41,7 +41,7 @@ func TestDashboard(t *testing.T) {
 	_, s.manager = c.roles()
 	s.admin = s.shoal("token", "create", "-q", "--role", "admin", "operator")
 	s.viewer = s.shoal("token", "create", "-q", "--role", "viewer", "auditor")
-	s.shoal("service", "create", "--quiet", "--no-resolve-image", "--name", "web", "--replicas", "2", "--label", "note="+markup,
+	s.shoal("service", "create", "--quiet", "--no-resolve-image", "--name", "web", "--replicas", "2", "--label", "com.docker.compose.project="+markup,
 		"--env", "READY="+readyFile, "--health-cmd", "test -e "+readyFile, "--health-interval", "1s", "--health-start-period", "10m",
 		"--update-monitor", "100ms", image, "sh", "-c", program)
 	for _, step := range []struct {
@@ -150,7 +150,7 @@ func (s *scenario) measureLiveUpdates() {
 	var delays []time.Duration
 	for i := range 7 {
 		label, started := fmt.Sprintf("change-%d", i), time.Now()
-		s.shoal("service", "update", "--detach", "--no-resolve-image", "--label-add", "last="+label, "web")
+		s.shoal("service", "update", "--detach", "--no-resolve-image", "--label-add", label+"=yes", "web")
 		s.awaitText("#live", label)
 		delays = append(delays, time.Since(started).Round(time.Millisecond))
 	}
@@ -177,7 +177,7 @@ func (s *scenario) previewActions() {
 	s.open(servicePath + "/history?revision=2")
 	s.focus("#open-rollback")
 	s.enter("")
-	s.awaitText("#rollback .preview", "READY: /tmp/other")
+	s.awaitText("#rollback .preview", `READY: \(hidden\) \(changed\)`)
 
 	s.open("/nodes/" + s.manager.Name)
 	s.awaitText("#host", "(?s)Memory.*Disk")
@@ -265,7 +265,7 @@ func (s *scenario) surviveLeaderKill() {
 	harness.Must(s.t, leader.Daemon().Kill9())
 	killed := time.Now()
 	harness.Must(s.t, lab.WaitFor(s.t.Context(), patience, "a new leader", func() (string, bool) {
-		_, err := s.manager.Shoal(s.t.Context(), "service", "update", "--detach", "--no-resolve-image", "--label-add", "last=failover", "web")
+		_, err := s.manager.Shoal(s.t.Context(), "service", "update", "--detach", "--no-resolve-image", "--label-add", "failover=yes", "web")
 		return fmt.Sprint(err), err == nil
 	}))
 	s.awaitText("#live", "failover")

@@ -301,7 +301,7 @@ func (s *scenario) useCatalog() {
 	s.awaitText(`label:has([name="scalar:size"])`, "must be at most 5")
 	s.checkLayout("catalog-error")
 	s.fillField("scalar:size", "2")
-	s.submit("Show plan", "(?s)VALUES: a, b/2.*Create service notes_web")
+	s.submit("Show plan", `(?s)VALUES: \(hidden\).*Create service notes_web`)
 	s.checkLayout("catalog-plan")
 	admin := harness.User{Host: s.manager, Dir: s.t.TempDir()}
 	admin.Expect(s.t, s.awaitText("#deploy .command code", ".")+" --dry-run && ! shoal app status notes", 0, "notes_web")
@@ -314,7 +314,7 @@ func (s *scenario) useCatalog() {
 	s.fillField("yaml", "size: [3")
 	s.submit("Show plan", "Other values:1: invalid YAML")
 	s.fillField("yaml", "size: 3")
-	s.submit("Show plan", "(?s)a, b/2.*a, b/3")
+	s.submit("Show plan", `VALUES: \(hidden\) \(changed\)`)
 	s.submit("Apply", "Deploying revision 2")
 	harness.AwaitOutput(s.t, s.manager, "app ls --format {{.Revision}}:{{.Status}}", "2:deployed")
 	harness.Contains(s.t, s.shoal("exec", "notes_web", "env"), "VALUES=a, b/3")
