@@ -159,11 +159,7 @@ func (r Route) Authenticates() bool {
 
 // Refusal returns a route that responds with status to the requests that r matches, so that no broader route gets them.
 func (r Route) Refusal(status int) Route {
-	refusal := r.conditions()
-	refusal.Host = r.Host
-	refusal.Path = r.Path
-	refusal.Priority = r.Priority
-	refusal.Order = r.Order
+	refusal := Route{}.WithMatch(r)
 	refusal.Respond = status
 	refusal.TLS = TLSOff // it applies to HTTPS too, and needs no certificate
 	refusal.Optional = true
@@ -215,9 +211,25 @@ func (r Route) Match() string {
 	return strings.TrimSuffix(r.Host+r.Path+","+formatOptions(r.conditionOptions()), ",")
 }
 
-// conditions returns what a request must meet besides the host and the path.
-func (r Route) conditions() Route {
-	return Route{Exact: r.Exact, Method: r.Method, Headers: r.Headers, StringPrefix: r.StringPrefix, IgnoreCase: r.IgnoreCase}
+// Conditions returns what a request must meet besides the host and the path.
+func (r Route) Conditions() Route { return Route{}.withConditions(r) }
+
+func (r Route) withConditions(other Route) Route {
+	r.Exact = other.Exact
+	r.Method = other.Method
+	r.Headers = other.Headers
+	r.StringPrefix = other.StringPrefix
+	r.IgnoreCase = other.IgnoreCase
+	return r
+}
+
+// WithMatch returns r for the requests that another route gets.
+func (r Route) WithMatch(other Route) Route {
+	r.Host = other.Host
+	r.Path = other.Path
+	r.Priority = other.Priority
+	r.Order = other.Order
+	return r.withConditions(other)
 }
 
 // EqualExceptPort reports whether two routes accept the same requests and treat them alike, on whichever port.

@@ -23,19 +23,24 @@ func GuardRoutes(before, after *state.View, restored ...*state.Service) (warning
 	for _, s := range restored {
 		losses = append(losses, lostProtections(before, after, s)...)
 	}
-	hasKeptLabels := map[string]bool{}
+	indexOfOpen := func(loss protectionLoss) int {
+		return slices.IndexFunc(restored, func(s *state.Service) bool { return s.ID == loss.to.service.ID })
+	}
+	hasKeptLabels := map[int]bool{}
 	for _, loss := range losses {
-		i := slices.IndexFunc(restored, func(s *state.Service) bool { return s.ID == loss.to.service.ID })
+		if i := indexOfOpen(loss); i >= 0 && !hasKeptLabels[i] {
+			hasKeptLabels[i] = keepRouteLabels(restored[i], loss)
+		}
+	}
+	for _, loss := range losses {
+		i := indexOfOpen(loss)
 		s := restored[max(i, 0)]
 		switch {
 		case i < 0: // the open route is not part of the rollback, and the old tasks of s may not serve the path
 			refusal := loss.changed.Refusal(query.RefusedStatus)
 			refusal.Optional = false
 			putRoute(s, refusal)
-		case hasKeptLabels[s.ID]:
-		case keepRouteLabels(s, loss):
-			hasKeptLabels[s.ID] = true
-		default:
+		case !hasKeptLabels[i]:
 			putRoute(s, loss.guard())
 		}
 		warnings = append(warnings, fmt.Sprintf("service %s: route %s keeps the restrictions of the failed version until its next deploy",
@@ -44,8 +49,8 @@ func GuardRoutes(before, after *state.View, restored ...*state.Service) (warning
 	return warnings
 }
 
-// keepRouteLabels gives s the labels of the failed version if the open route comes from its own, because a route in the
-// setting would outlast a correction by "docker stack deploy". It reports whether it has changed them.
+// keepRouteLabels gives s the labels of the failed version if the open route comes from its own, so that they stay as
+// their author wrote them. It reports whether it has changed them.
 func keepRouteLabels(s *state.Service, loss protectionLoss) bool {
 	failed := loss.from.service
 	isOpenRoute := func(r ingress.Route) bool { return r.Match() == loss.to.route.Match() }
@@ -70,20 +75,29 @@ func keepRouteLabels(s *state.Service, loss protectionLoss) bool {
 	return true
 }
 
-// putRoute adds a route to the setting of s, in place of one for the same requests.
+// putRoute gives s a route in place of one for the same requests. A service that has only labels gets another label,
+// because "docker stack deploy" replaces those, and leaves the setting as it is.
 func putRoute(s *state.Service, route ingress.Route) {
-	isReplaced := func(r ingress.Route) bool { return r.Match() == route.Match() && r.Priority == route.Priority }
-	s.Routes = append(slices.DeleteFunc(slices.Clone(s.Routes), isReplaced), route)
+	if len(s.Routes) > 0 {
+		s.Routes = append(slices.DeleteFunc(slices.Clone(s.Routes), route.Replaces), route)
+		return
+	}
+	labels := map[string]string{}
+	maps.Copy(labels, s.Spec.Labels)
+	labels[route.RollbackLabel()] = route.String()
+	s.Spec.Labels = labels
 }
 
 // guard returns a route for the changed requests that leads to the restored version, with the restrictions of the failed one.
 func (l protectionLoss) guard() ingress.Route {
 	from := *l.from.route
 	to := *l.to.route
+	from.Use = nil // an active route includes those options
+	to.Use = nil
 	if refusesClients(&from) {
-		return withMatch(from, l.changed)
+		return from.WithMatch(l.changed)
 	}
-	guard := withMatch(to, l.changed)
+	guard := to.WithMatch(l.changed)
 	if to.Rewrite != "" {
 		guard.Rewrite = path.Join(to.Rewrite, strings.TrimPrefix(guard.Path, to.Path))
 	}
@@ -109,26 +123,15 @@ func (l protectionLoss) guard() ingress.Route {
 	return guard
 }
 
-// withMatch returns an active route for the requests that another one matches.
-func withMatch(r, other ingress.Route) ingress.Route {
-	r.Host = other.Host
-	r.Path = other.Path
-	r.Exact = other.Exact
-	r.Method = other.Method
-	r.Headers = other.Headers
-	r.StringPrefix = other.StringPrefix
-	r.IgnoreCase = other.IgnoreCase
-	r.Priority = other.Priority
-	r.Order = other.Order
-	r.Use = nil // it includes those options
-	return r
-}
-
 // guardService is GuardRoutes for the rollback of s alone.
 func guardService(before, after *state.View, s *state.Service) (warnings []string) {
 	for range GuardRounds {
 		s.ActiveRoutes, _, _ = query.WantedRoutes(after, s) // admission reports the error, and activates them
-		warnings = append(warnings, GuardRoutes(before, after, s)...)
+		found := GuardRoutes(before, after, s)
+		if len(found) == 0 {
+			break
+		}
+		warnings = append(warnings, found...)
 	}
 	slices.Sort(warnings)
 	return slices.Compact(warnings)

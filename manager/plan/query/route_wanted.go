@@ -97,5 +97,18 @@ func declaredRoutes(v *state.View, s *state.Service, shared []ingress.SharedOpti
 		labeled = append(labeled, withoutConverted(keepingHTTP(v, s, translated, shared), s)...)
 		skipped = append(skipped, warnings...)
 	}
-	return append(routes, labeled...), skipped, nil
+	return append(routes, withRollbackRoutes(s, labeled)...), skipped, nil
+}
+
+// withRollbackRoutes puts the routes that a rollback has kept in place of those of other labels. They yield to the setting,
+// which is newer.
+func withRollbackRoutes(s *state.Service, labeled []ingress.Route) []ingress.Route {
+	kept, _ := ingress.FromRollbackLabels(s.Spec.Labels) // FromLabels reports the error
+	for _, r := range kept {
+		labeled = slices.DeleteFunc(labeled, r.Replaces)
+		if !slices.ContainsFunc(s.Routes, r.Replaces) {
+			labeled = append(labeled, r)
+		}
+	}
+	return labeled
 }
