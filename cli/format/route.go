@@ -3,6 +3,7 @@ package format
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"shoal/api/ingress"
@@ -29,12 +30,14 @@ func Routes() Table {
 func RouteRows(routes []ingress.RouteStatus) []RouteRow {
 	rows := make([]RouteRow, len(routes))
 	for i, r := range routes {
-		conditions := ingress.Route{
-			Exact: r.Exact, Method: r.Method, Headers: r.Headers, StringPrefix: r.StringPrefix, IgnoreCase: r.IgnoreCase, Weight: r.Weight,
-		}
+		conditions := r.Conditions()
+		conditions.Weight = r.Weight
 		rows[i] = RouteRow{
 			URL: r.URL, Host: r.Host, Match: conditions.String(), Service: r.Service, Target: r.Target(), Ready: strconv.Itoa(r.Ready),
 			Certificate: r.Certificate, Rate: fmt.Sprintf("%.1f", r.Rate),
+		}
+		if r.HasDefaultPrivateAccess() {
+			rows[i].Match = strings.TrimSpace(rows[i].Match + " (private clients)")
 		}
 		if r.Maintenance {
 			rows[i].Target += " (maintenance)"

@@ -24,6 +24,9 @@ func Host(status ingress.Status, host string) api.Why {
 				problems = append(problems, fmt.Sprintf(`the host is in maintenance: end that with "shoal route maintenance off %s"`, host))
 			}
 			facts = append(facts, fmt.Sprintf("%s leads to %s; ready tasks: %d; certificate: %s", r.URL, r.Target(), r.Ready, r.Certificate))
+			if r.HasDefaultPrivateAccess() {
+				facts = append(facts, r.URL+` responds to public addresses with 403; to accept them, set allow to 0.0.0.0/0 and ::/0`)
+			}
 		}
 	}
 	problems = slices.Compact(append(problems, status.NodeProblems()...))

@@ -21,3 +21,13 @@ func TestHostThatRefusesRequestsIsNotServing(t *testing.T) {
 		}
 	}
 }
+
+func TestHostSaysWhoGets403FromAPrivateName(t *testing.T) {
+	for host, isSaid := range map[string]bool{"api.internal": true, "a.test": false} {
+		route := ingress.RouteStatus{Route: ingress.Route{Host: host, Port: 80}.WithDefaultAccess()}
+		why := Host(ingress.Status{Routes: []ingress.RouteStatus{route}, Nodes: []ingress.NodeStatus{{Serving: true}}}, host)
+		if got := strings.Contains(strings.Join(why.Evidence, "\n"), "responds to public addresses with 403"); got != isSaid || why.State != "serving" {
+			t.Errorf("%s is %s: %q", host, why.State, why.Evidence)
+		}
+	}
+}
