@@ -2,7 +2,6 @@ package sensitive
 
 import (
 	"net/url"
-	"slices"
 	"strings"
 
 	"shoal/internal/text/redact"
@@ -11,22 +10,33 @@ import (
 // minInOutput is the length below which a value, such as a port, is more likely to be an ordinary word of the output.
 const minInOutput = 6
 
-// InOutput returns the values to hide in what the containers of a spec print. Of a command, these are only the values
-// after an equals sign and the passwords of URLs, because an error must be able to name an option or a file.
-func InOutput[T any](spec T) (values []string) {
+// InOutput returns the values to hide in what the containers of a spec print, with their placeholders. That of a variable
+// has its name, so that an error about the value still leads to its cause. Of a command, only the values after an equals
+// sign and the passwords of URLs are hidden, because an error must be able to name an option or a file.
+func InOutput[T any](spec T) (placeholders map[string]string) {
+	placeholders = map[string]string{}
+	hide := func(value, placeholder string) {
+		if len(value) >= minInOutput {
+			placeholders[value] = placeholder
+		}
+	}
 	Apply(spec, func(field, value string) string {
 		for _, password := range redact.URLPasswords(value) {
 			decoded, _ := url.PathUnescape(password) // an empty value hides nothing
-			values = append(values, password, decoded)
+			placeholders[password] = Hidden
+			placeholders[decoded] = Hidden
 		}
-		candidates := assignedValues(value)
-		if hasAnyPrefix(field, "variable ", "header ", "option ") {
-			candidates = append(candidates, value)
+		for _, assigned := range assignedValues(value) {
+			hide(assigned, Hidden)
 		}
-		values = append(values, slices.DeleteFunc(candidates, func(c string) bool { return len(c) < minInOutput })...)
+		if name, isVariable := strings.CutPrefix(field, "variable "); isVariable {
+			hide(value, "(hidden $"+name+")")
+		} else if hasAnyPrefix(field, "header ", "option ") {
+			hide(value, Hidden)
+		}
 		return value
 	})
-	return values
+	return placeholders
 }
 
 // assignedValues returns what follows the equals sign in each word of a command or a connection string.

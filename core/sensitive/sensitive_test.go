@@ -146,7 +146,8 @@ func TestInOutputLeavesOptionsAndShortValues(t *testing.T) {
 		Env:  []string{"PORT=8080", "SK=hunter2", "DB=pg://app:p%40ss@db"},
 		Args: []string{"/app/server.js", "--verbose", "--word=hunter3"},
 	})
-	if want := []string{"hunter2", "p%40ss", "p@ss", "pg://app:p%40ss@db", "hunter3"}; !slices.Equal(got, want) {
+	want := map[string]string{"hunter2": "(hidden $SK)", "p%40ss": Hidden, "p@ss": Hidden, "pg://app:p%40ss@db": "(hidden $DB)", "hunter3": Hidden}
+	if !maps.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/appspec"
 	"shoal/api/client"
 	"shoal/api/rollout"
 	"shoal/api/stackspec"
@@ -23,6 +22,7 @@ import (
 	"shoal/cli/progress"
 	"shoal/core/converge"
 	"shoal/core/sensitive"
+	"shoal/internal/text/redact"
 )
 
 // stackSight is what was seen of a stack at one moment.
@@ -53,10 +53,10 @@ type stackProgress struct {
 	restarted, lastSight time.Time
 	steps                []time.Time // when the phase of each pending rollout began
 
-	message     string // the last one
-	passwords   map[string]bool
-	printedTask string    // whose logs were printed last
-	settled     time.Time // it has been seen to have failed, or to go back, since then; zero: it has not
+	message     string            // the last one
+	passwords   map[string]string // with their placeholders
+	printedTask string            // whose logs were printed last
+	settled     time.Time         // it has been seen to have failed, or to go back, since then; zero: it has not
 }
 
 // step takes the next sight. The managers decide how it stands.
@@ -117,16 +117,14 @@ func (p *stackProgress) restartTimeout(services []stackspec.Progress, now time.T
 // of the stack's tasks.
 func (p *stackProgress) printLogs(w io.Writer, s stackSight) (printed bool) {
 	for _, t := range s.tasks {
-		for _, value := range sensitive.InOutput(t.Spec) {
-			p.passwords[value] = true
-		}
+		maps.Copy(p.passwords, sensitive.InOutput(t.Spec))
 	}
 	logs := s.stack.FailureLogs
 	if logs == nil || logs.Text == "" || logs.TaskID == p.printedTask {
 		return false
 	}
 	p.printedTask = logs.TaskID
-	format.WriteLastLogs(w, logs.TaskID, logs.Service, appspec.Mask(slices.Collect(maps.Keys(p.passwords))...).Replace(logs.Text))
+	format.WriteLastLogs(w, logs.TaskID, logs.Service, redact.ReplacerOf(p.passwords).Replace(logs.Text))
 	return true
 }
 

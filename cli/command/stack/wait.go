@@ -72,7 +72,7 @@ func waitStack(ctx context.Context, s *command.Shell, api *client.Client, w prog
 	if w.Detach {
 		return nil
 	}
-	p := stackProgress{name: name, revision: revision, timeout: w.Timeout, began: began, asked: w.Rollback, passwords: map[string]bool{}}
+	p := stackProgress{name: name, revision: revision, timeout: w.Timeout, began: began, asked: w.Rollback, passwords: map[string]string{}}
 	display := progress.Display(s, w.Quiet)
 	prompt := progress.NewPrompt(s, display, "stack", name)
 	_, p.brief = display.(*format.Lines)

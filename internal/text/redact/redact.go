@@ -24,28 +24,48 @@ func Replacer(placeholder string, sensitive ...string) *strings.Replacer {
 
 // ReplacerExcept is like [Replacer], but does not hide a value where it is only a part of one of names.
 func ReplacerExcept(placeholder string, names, sensitive []string) *strings.Replacer {
-	var forms []string
-	for _, value := range sensitive {
-		if len(value) < minMasked {
-			continue
-		}
-		quoted := strconv.Quote(value)
-		forms = append(forms, value, quoted[1:len(quoted)-1], strings.ReplaceAll(value, "'", "''"),
-			url.QueryEscape(value), base64.StdEncoding.EncodeToString([]byte(value)))
-		for line := range strings.Lines(value) {
-			if line = strings.TrimSpace(line); len(line) >= minMasked {
-				forms = append(forms, line)
-			}
-		}
-	}
 	shown := map[string]string{}
 	for _, name := range names {
 		shown[name] = name
 	}
-	for _, form := range forms {
-		shown[form] = placeholder
+	for _, value := range sensitive {
+		for _, form := range formsOf(value) {
+			shown[form] = placeholder
+		}
 	}
-	// A replacer prefers earlier arguments, and a value may begin with another.
+	return longestFirst(shown)
+}
+
+// ReplacerOf is like [Replacer], with a placeholder for each value.
+func ReplacerOf(placeholders map[string]string) *strings.Replacer {
+	shown := map[string]string{}
+	for _, value := range slices.Sorted(maps.Keys(placeholders)) {
+		for _, form := range formsOf(value) {
+			shown[form] = placeholders[value]
+		}
+	}
+	return longestFirst(shown)
+}
+
+func formsOf(value string) []string {
+	if len(value) < minMasked {
+		return nil
+	}
+	quoted := strconv.Quote(value)
+	forms := []string{
+		value, quoted[1 : len(quoted)-1], strings.ReplaceAll(value, "'", "''"),
+		url.QueryEscape(value), base64.StdEncoding.EncodeToString([]byte(value)),
+	}
+	for line := range strings.Lines(value) {
+		if line = strings.TrimSpace(line); len(line) >= minMasked {
+			forms = append(forms, line)
+		}
+	}
+	return forms
+}
+
+// longestFirst orders the arguments, because a replacer prefers earlier ones, and a value may begin with another.
+func longestFirst(shown map[string]string) *strings.Replacer {
 	var pairs []string
 	for _, text := range slices.SortedFunc(maps.Keys(shown), func(a, b string) int { return cmp.Compare(len(b), len(a)) }) {
 		pairs = append(pairs, text, shown[text])

@@ -4,7 +4,7 @@ package failurelog
 
 import (
 	"context"
-	"slices"
+	"maps"
 	"strings"
 
 	"shoal/api"
@@ -12,6 +12,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/core/sensitive"
 	"shoal/internal/text/plain"
+	"shoal/internal/text/redact"
 	"shoal/manager/controller"
 	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
@@ -57,9 +58,12 @@ func maskOf(v *state.View, revision *state.Revision) *strings.Replacer {
 	for r := range v.StackRevisions(revision.Spec.Labels[stackspec.Label]) {
 		variables = append(variables, query.Deref(r.Inputs).Variables...)
 	}
-	values := slices.Concat(sensitive.InOutput(revision), sensitive.InOutput(variables), query.SecretValues(v, revision))
-	slices.Sort(values)
-	return appspec.Mask(slices.Compact(values)...)
+	placeholders := sensitive.InOutput(variables)
+	maps.Copy(placeholders, sensitive.InOutput(revision))
+	for _, value := range query.SecretValues(v, revision) {
+		placeholders[value] = sensitive.Hidden
+	}
+	return redact.ReplacerOf(placeholders)
 }
 
 // ReadMasked is Read for a caller that knows the sensitive values.
