@@ -11,13 +11,15 @@ import (
 	"shoal/api/stackspec"
 )
 
+var databases = map[uint32]string{ //nolint:gochecknoglobals // a constant table
+	1433: "SQL Server", 1521: "Oracle Database", 2379: "etcd", 3306: "MySQL", 5432: "PostgreSQL", 5984: "CouchDB", 6379: "Redis",
+	6432: "PgBouncer", 7687: "Neo4j", 9042: "Cassandra", 9200: "Elasticsearch", 11211: "Memcached", 26257: "CockroachDB", 27017: "MongoDB",
+}
+
 // Database returns the name of the database that listens on a well-known TCP port, or "".
 // It omits ports that web applications use too, such as ClickHouse's 8123 and 9000.
 func Database(port uint32) string {
-	return map[uint32]string{
-		1433: "SQL Server", 1521: "Oracle Database", 2379: "etcd", 3306: "MySQL", 5432: "PostgreSQL", 5984: "CouchDB", 6379: "Redis",
-		6432: "PgBouncer", 7687: "Neo4j", 9042: "Cassandra", 9200: "Elasticsearch", 11211: "Memcached", 26257: "CockroachDB", 27017: "MongoDB",
-	}[port]
+	return databases[port]
 }
 
 // Within reports whether a clean path is dir or lies below it.

@@ -10,6 +10,7 @@ import (
 
 	"shoal/api/client"
 	"shoal/cli/command"
+	"shoal/internal/net/nodeaddr"
 )
 
 const firewallWarning = `WARNING: the firewalls of the other nodes may still admit %s, the public address of node %s. ` +
@@ -21,20 +22,14 @@ const firewallWarning = `WARNING: the firewalls of the other nodes may still adm
 
 // warnAboutFirewalls names the rules that the set-up may have added for a removed node.
 func warnAboutFirewalls(ctx context.Context, s *command.Shell, api *client.Client, removed swarm.Node) {
-	if !isPublic(removed.Status.Addr) {
+	addr, _ := netip.ParseAddr(removed.Status.Addr) // an invalid one is not public
+	if !nodeaddr.IsPublic(addr) {
 		return
 	}
 	others, _ := api.NodeList(ctx, swarm.NodeListOptions{}) // the removal has succeeded regardless
 	if !hasAddress(others, removed.Status.Addr) {
 		fmt.Fprintf(s.Err, firewallWarning, removed.Status.Addr, removed.Description.Hostname)
 	}
-}
-
-// isPublic reports whether a provider may rent an address to someone else.
-func isPublic(address string) bool {
-	addr, _ := netip.ParseAddr(address)              // an invalid one is not global
-	shared := netip.MustParsePrefix("100.64.0.0/10") // of carrier-grade NAT and Tailscale
-	return addr.IsGlobalUnicast() && !addr.IsPrivate() && !shared.Contains(addr)
 }
 
 // hasAddress is true after a host has joined again, or for nodes behind one NAT.
