@@ -1,8 +1,12 @@
 package inprocess
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"shoal/integration/harness"
 )
 
 func TestADeployerSetsAndUnsetsAVariable(t *testing.T) {
@@ -50,6 +54,21 @@ func TestAChangeOfAVariableChangesNothingElse(t *testing.T) {
 	admin.refused("env set shop DEBUG=true", "a limited credential has stored the files", "privileged")
 	admin.must("env set shop COUNT=2")
 	admin.must(replicas, "2")
+}
+
+func TestOnlyItsOwnDeployReadsTheEnvFileThatATokenHasChosen(t *testing.T) {
+	t.Parallel()
+	manager := form(t, 1, 0).machines[0]
+	admin := manager.admin(t)
+	team := manager.deployer(t, "team", "--stack shop")
+	file := team.save("compose.yaml", "services: {web: {image: 'web:1', environment: {SK: '${WORD}'}, deploy: {replicas: 0}}}")
+	envFile := filepath.Join(filepath.Dir(file), "prod.env")
+	harness.Must(t, os.WriteFile(envFile, []byte("WORD=first-value"), 0o600))
+	deploy := "stack deploy --resolve-image never -c " + file + " shop"
+	team.must(deploy + " --env-file " + envFile)
+	team.must(deploy, "no changes")
+	admin.refused(deploy, "a limited token has chosen")
+	admin.must(deploy + " --env-file " + envFile)
 }
 
 func TestAVariableCanDisableAProfile(t *testing.T) {
