@@ -68,15 +68,17 @@ func nextEra(c *state.Cluster, now time.Time) *state.Cluster {
 // manager, in the state of a backup. first is this node if the backup does not
 // have it, else nil. It returns the era that begins.
 func Restore(r Replica, backup *state.View, first *state.Node, known Known) (era uint64, err error) {
-	if first == nil && backup.Node(r.NodeID) == nil {
-		return 0, fmt.Errorf("this node joined after the backup was created: run `shoal leave --force`, then restore again: %w", errdefs.ErrFailedPrecondition)
-	}
+	now := time.Now().UTC()
 	draft := state.NewDraft(backup) // several steps, since each may put a node
 	if err := migrate.Apply(draft); err != nil {
 		return 0, err
 	}
-	if err := known.keepCredentials(draft); err != nil {
+	if err := known.keep(draft, now, r.Log); err != nil {
 		return 0, err
+	}
+	self := cmp.Or(first, draft.View().Node(r.NodeID))
+	if self == nil {
+		return 0, fmt.Errorf("this node joined after the backup was created: run `shoal leave --force`, then restore again: %w", errdefs.ErrFailedPrecondition)
 	}
 	if err := draft.Add(unheard(draft.View(), r.NodeID)); err != nil {
 		return 0, err
@@ -84,14 +86,13 @@ func Restore(r Replica, backup *state.View, first *state.Node, known Known) (era
 	if err := draft.Add(awaitTasks(draft.View())); err != nil {
 		return 0, err
 	}
-	now := time.Now().UTC()
 	if err := operation.CancelAll(draft, now); err != nil {
 		return 0, err
 	}
 	if err := draft.Add(volume.PlanRestore(draft.View(), now)); err != nil {
 		return 0, err
 	}
-	record := restoreRecord(backup, cmp.Or(first, backup.Node(r.NodeID)), now)
+	record := restoreRecord(backup, self, now)
 	next, err := known.keepKeys(nextEra(draft.View().Cluster(), now))
 	if err != nil {
 		return 0, err

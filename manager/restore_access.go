@@ -2,6 +2,7 @@ package manager
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"shoal/manager/controller/ca"
@@ -34,12 +35,20 @@ func (m *Manager) Known(ctx context.Context, backup *state.View) Known {
 	return Known{view: v, isComplete: isCurrent && isConfirmed}
 }
 
-// keepCredentials puts the known credentials and login rules in the place of the backup's.
-func (k Known) keepCredentials(draft *state.Draft) error {
+// keep applies to a backup what was revoked or rotated since.
+func (k Known) keep(draft *state.Draft, now time.Time, log *slog.Logger) error {
 	if k.view == nil {
 		return nil
 	}
-	return draft.Add(lineage.PlanKeptAccess(draft.View(), k.view))
+	secrets := lineage.PlanKeptSecrets(draft.View(), k.view)
+	if err := draft.Add(append(lineage.PlanKeptAccess(draft.View(), k.view), secrets...)); err != nil {
+		return err
+	}
+	// One service must not prevent the restore. Its next deploy or "secret set" gives it the value.
+	if err := lineage.UpdateSecretUsers(draft, k.view, secrets, now); err != nil {
+		log.Error("restored services keep an earlier version of a rotated secret", "error", err)
+	}
+	return draft.Add(lineage.PlanKeptNodes(draft.View(), k.view))
 }
 
 // keepKeys returns the restored cluster with the known keys. If a revocation may be missing, that
@@ -53,6 +62,6 @@ func (k Known) keepKeys(restored *state.Cluster) (*state.Cluster, error) {
 		next.ConfirmedEpoch = next.Era
 		return &next, nil
 	}
-	next.ConfirmedEpoch = 0
+	next.ConfirmedEpoch = state.SuspendedEpoch
 	return ca.WithNewTokens(&next)
 }

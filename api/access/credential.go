@@ -23,6 +23,8 @@ type Credential struct {
 	CreatedAt time.Time
 	CreatedBy string
 	Origin
+	// Suspended means that it does not work until an admin confirms the credentials after a restore.
+	Suspended bool `json:",omitempty"`
 }
 
 // Origin says whose a credential is. It outlasts the credentials that have created it.

@@ -76,7 +76,7 @@ type Cluster struct {
 	// Rebuilding is set from a restore out of a repository until the lost volumes are restored.
 	// Meanwhile no backup schedule runs, and no lost volume is replaced by an empty one.
 	Rebuilding bool `json:",omitempty"`
-	// ConfirmedEpoch is the last Era in which an admin has reviewed the credentials. A restore that suspends them resets it.
+	// ConfirmedEpoch is the last Era in which an admin has reviewed the credentials, or SuspendedEpoch.
 	ConfirmedEpoch uint64 `json:",omitempty"`
 	// RestoredAt is when the state was last restored from a backup. Objects that were created earlier come from that.
 	RestoredAt time.Time `json:",omitzero"`
@@ -100,9 +100,13 @@ func clusterKind() kindSpec[*Cluster] {
 // by then.
 func (c *Cluster) StandbyTime() time.Duration { return cmp.Or(c.StandbyAfter, 5*time.Minute) }
 
+// SuspendedEpoch is the ConfirmedEpoch after a restore that suspends the credentials. It is not a field of its own,
+// because a restored cluster may be at feature level 5. That release never writes it, and reads it as an earlier Era.
+const SuspendedEpoch = 1
+
 // SuspendsAccess reports whether the cluster was restored without its last revocations, and no admin has confirmed it since.
 func (c *Cluster) SuspendsAccess() bool {
-	return c != nil && !c.RestoredAt.IsZero() && c.ConfirmedEpoch == 0
+	return c != nil && !c.RestoredAt.IsZero() && c.ConfirmedEpoch == SuspendedEpoch
 }
 
 // NextRoot is a root that is to take the place of the cluster's.

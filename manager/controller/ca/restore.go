@@ -5,8 +5,8 @@ import (
 	"shoal/raftstore/state"
 )
 
-// WithKeysOf returns a restored cluster with the root, the join tokens and the unlock key that a manager knows,
-// because they may have been rotated since the backup.
+// WithKeysOf returns a restored cluster with the root, the join tokens, the unlock key and the keys of gossip and tunnels
+// that a manager knows, because they may have been rotated since the backup. A removed node has the earlier ones.
 func WithKeysOf(restored, known *state.Cluster) *state.Cluster {
 	next := *restored
 	next.RootCert = known.RootCert
@@ -18,6 +18,12 @@ func WithKeysOf(restored, known *state.Cluster) *state.Cluster {
 	next.Spec.CAConfig = known.Spec.CAConfig
 	next.TokenKey = known.TokenKey
 	next.Tokens = known.Tokens
+	next.GossipKeys = known.GossipKeys
+	next.GossipKeyAt = known.GossipKeyAt
+	next.GossipStep = known.GossipStep
+	next.GossipStepAt = known.GossipStepAt
+	next.OverlayKeys = known.OverlayKeys
+	next.OverlayKeyAt = known.OverlayKeyAt
 	if restored.UnlockKey != nil && known.UnlockKey != nil {
 		next.UnlockKey = known.UnlockKey
 	}

@@ -33,7 +33,7 @@ func unconfirmedAccess(f facts) []condition {
 	if len(names) == 0 {
 		return nil
 	}
-	summary := "credentials that were revoked just before the cluster was recovered may be valid again"
+	summary := "credentials that were revoked before the cluster was restored or recovered may be valid again"
 	if f.view.Cluster().SuspendsAccess() {
 		summary = "credentials are suspended, because the cluster was restored from a backup"
 	}

@@ -103,9 +103,14 @@ func PlanNodeRemoval(v *state.View, ref string, force bool, peers []query.Peer) 
 	case slices.ContainsFunc(peers, func(p query.Peer) bool { return p.NodeID == n.ID }):
 		return nil, true, apierr.RPCPrecondition("node %s is being demoted and is still a Raft member: see `shoal node inspect --pretty %s`", n.ID, n.ID)
 	}
-	changes = []state.Change{state.Delete(state.KindNode, n.ID)}
-	for a := range v.AttachmentsOfNode(n.ID) { // nobody else would give their addresses back
+	return NodeDeletion(v, n.ID), false, nil
+}
+
+// NodeDeletion deletes a node and its attachments.
+func NodeDeletion(v *state.View, nodeID string) []state.Change {
+	changes := []state.Change{state.Delete(state.KindNode, nodeID)}
+	for a := range v.AttachmentsOfNode(nodeID) { // nobody else would give their addresses back
 		changes = append(changes, state.Delete(state.KindAttachment, a.ID))
 	}
-	return changes, false, nil
+	return changes
 }

@@ -47,24 +47,18 @@ func PlanValueSet(k query.ValueKind, v *state.View, ref, newID string, data []by
 		return nil, api.ValueSet{}, err
 	}
 	set.Rolled, set.Kept = []string{}, []string{}
-	for _, s := range usersOfOlder(k, v, old.Spec.Name, set.ID) {
-		next := Proposal{Service: *s, Run: v.RunOf(s), Now: time.Now().UTC(), keepsSkipped: true}
-		next.UpdateStatus = nil
-		// A job without a schedule has already run with its version.
-		oneOff := query.IsJob(s.Spec.Mode) && !v.JobPolicy(s).Scheduled()
-		if oneOff || !roll(k, v, &next.Spec, old.Spec.Name, set.ID) {
-			set.Kept = append(set.Kept, s.Spec.Name)
-			continue
-		}
-		if !s.Stopped { // clients wait for these
-			set.Rolled = append(set.Rolled, s.Spec.Name)
-		}
-		revised, err := next.Accept(draft.View(), s)
+	for _, s := range UsersOfOlder(k, v, old.Spec.Name, set.ID) {
+		revised, follows, err := PlanValueRoll(k, draft.View(), s, old.Spec.Name, set.ID)
 		if err == nil {
 			err = draft.Add(revised)
 		}
-		if err != nil {
-			return nil, api.ValueSet{}, fmt.Errorf("update service %s, which uses %s %s: %w", s.Spec.Name, k, old.Spec.Name, err)
+		switch {
+		case err != nil:
+			return nil, api.ValueSet{}, err
+		case !follows:
+			set.Kept = append(set.Kept, s.Spec.Name)
+		case !s.Stopped: // clients wait for these
+			set.Rolled = append(set.Rolled, s.Spec.Name)
 		}
 		changes = append(changes, revised...)
 	}
@@ -74,8 +68,24 @@ func PlanValueSet(k query.ValueKind, v *state.View, ref, newID string, data []by
 	return changes, set, nil
 }
 
-// usersOfOlder are the services that use another version of a name, by name.
-func usersOfOlder(k query.ValueKind, v *state.View, name, newest string) []*state.Service {
+// PlanValueRoll gives a service the version id of a name, if it follows that name.
+func PlanValueRoll(k query.ValueKind, v *state.View, s *state.Service, name, id string) (_ []state.Change, follows bool, _ error) {
+	next := Proposal{Service: *s, Run: v.RunOf(s), Now: time.Now().UTC(), keepsSkipped: true}
+	next.UpdateStatus = nil
+	// A job without a schedule has already run with its version.
+	oneOff := query.IsJob(s.Spec.Mode) && !v.JobPolicy(s).Scheduled()
+	if oneOff || !roll(k, v, &next.Spec, name, id) {
+		return nil, false, nil
+	}
+	changes, err := next.Accept(v, s)
+	if err != nil {
+		return nil, false, fmt.Errorf("update service %s, which uses %s %s: %w", s.Spec.Name, k, name, err)
+	}
+	return changes, true, nil
+}
+
+// UsersOfOlder are the services that use another version of a name, by name.
+func UsersOfOlder(k query.ValueKind, v *state.View, name, newest string) []*state.Service {
 	found := map[string]*state.Service{}
 	for _, x := range k.Versions(v, name) {
 		if x.ID == newest {

@@ -1,5 +1,5 @@
-// Package lineage says whose each credential is, revokes those of a person or a login rule, and keeps them revoked
-// across a restore.
+// Package lineage says whose each credential is, revokes those of a person or a login rule, and keeps what was
+// revoked or rotated so across a restore.
 package lineage
 
 import (
@@ -19,7 +19,10 @@ const maxAncestors = 32
 
 // Present returns a credential as the API lists it.
 func Present(v *state.View, c *state.Credential) access.Credential {
-	return access.Credential{ID: c.ID, Type: c.Type(), Identity: c.Identity, CreatedAt: c.CreatedAt, CreatedBy: c.CreatedBy, Origin: originOf(v, c)}
+	return access.Credential{
+		ID: c.ID, Type: c.Type(), Identity: c.Identity, CreatedAt: c.CreatedAt, CreatedBy: c.CreatedBy,
+		Origin: originOf(v, c), Suspended: v.IsSuspended(c),
+	}
 }
 
 // originOf derives the origin of a Git source's token, which follows its source.

@@ -1,13 +1,14 @@
 package lineage
 
 import (
+	"slices"
 	"time"
 
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 
-// PlanKeptAccess replaces the credentials and login rules of a backup with those that a manager knows.
-// The tokens of Git sources follow their sources, which are those of the backup.
+// PlanKeptAccess replaces the credentials, login rules and registry logins of a backup with those that a manager knows.
 func PlanKeptAccess(backup, known *state.View) (changes []state.Change) {
 	for c := range backup.Credentials() {
 		if backup.GitSourceOf(c) == nil && known.Credential(c.ID) == nil {
@@ -29,6 +30,38 @@ func PlanKeptAccess(backup, known *state.View) (changes []state.Change) {
 	}
 	for used := range known.UsedIDTokens() {
 		changes = append(changes, state.Put(used))
+	}
+	return slices.Concat(changes, keptRegistryLogins(backup, known), keptSourceTokens(backup, known))
+}
+
+func keptRegistryLogins(backup, known *state.View) (changes []state.Change) {
+	for login := range backup.RegistryLogins() {
+		if known.RegistryLogin(login.Key()) == nil {
+			changes = append(changes, state.Delete(state.KindRegistryLogin, login.Key()))
+		}
+	}
+	for login := range known.RegistryLogins() {
+		changes = append(changes, state.Put(login))
+	}
+	return changes
+}
+
+// keptSourceTokens keeps the token of a Git source revoked or replaced. Its rights follow the source of the backup,
+// and a source that was removed returns with its token.
+func keptSourceTokens(backup, known *state.View) (changes []state.Change) {
+	for source := range backup.GitSources() {
+		isSameSource := query.Deref(known.GitSource(source.Spec.Stack)).CredentialID == source.CredentialID
+		if !isSameSource {
+			continue
+		}
+		token := known.Credential(source.CredentialID)
+		if token == nil {
+			changes = append(changes, state.Delete(state.KindCredential, source.CredentialID))
+			continue
+		}
+		next := *token
+		next.Identity.Rights = source.Spec.Rights()
+		changes = append(changes, state.Put(&next))
 	}
 	return changes
 }

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	rotationLevel = 6
+	// RotationLevel is the feature level of Value.Replaced.
+	RotationLevel = 6
 	// maxReplaced bounds the earlier values that a secret recognizes.
 	maxReplaced = 100
 )
@@ -21,7 +22,7 @@ func valueDigest(data []byte) string {
 
 // ReplacedValues returns Value.Replaced for the next version of a secret, the newest value first.
 func ReplacedValues(v *state.View, name string) (digests []string) {
-	if !v.HasLevel(rotationLevel) {
+	if !v.HasLevel(RotationLevel) {
 		return nil
 	}
 	for s := range v.SecretVersions(name) {

@@ -14,7 +14,6 @@ import (
 	"shoal/api/access"
 	"shoal/api/client"
 	"shoal/api/ingress"
-	"shoal/api/notify"
 	"shoal/core/assignment"
 	"shoal/core/publicport"
 )
@@ -46,7 +45,6 @@ func (a affected) addTraffic(ctx context.Context, manager *client.Client) {
 func (a affected) addCredentials(ctx context.Context, manager *client.Client) {
 	if problems, err := manager.Problems(ctx); err == nil {
 		a[hasReopenedRoutes] = namesOf(problems, func(p api.Problem) (string, bool) { return p.Object.Name, p.Kind == "route.unprotected" })
-		a[hasUnconfirmedAccess] = namesOf(problems, func(p api.Problem) (string, bool) { return "this cluster", p.Kind == notify.AccessUnconfirmed })
 	}
 	if tokens, err := manager.ListTokens(ctx); err == nil {
 		a[hasViewers] = namesOf(tokens, func(c access.Credential) (string, bool) { return c.Name, c.Role == access.Viewer })

@@ -20,7 +20,6 @@ const (
 	hasPublicDatabases
 	hasPrivateNames
 	hasReopenedRoutes
-	hasUnconfirmedAccess
 	hasReadOnlySockets
 	hasRoutersUnderPolicy
 	hasLANNetworks

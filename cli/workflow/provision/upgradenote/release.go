@@ -75,8 +75,6 @@ func accessFrom120() []note {
 			"the next deploy is refused. Remove the port, or put `127.0.0.1:` or `0.0.0.0:` before it, also in `proxy.port` of `postgres-ha`."},
 		{fromThenOn, hasPrivateNames, "After the next change of its service, a route with a [private name](ingress.md) accepts only private " +
 			"clients. Give it `allow` if others need it."},
-		{beforeUpgrade, hasUnconfirmedAccess, "**If the cluster was ever restored from a backup, run `shoal token confirm`.** Otherwise the " +
-			"credentials from before that restore are [suspended](disaster-recovery.md)."},
 		{beforeUpgrade, hasReadOnlySockets, "With its next task, a mount of `docker.sock:ro` [can only read](security.md), and sees no values of " +
 			"variables. Drop `:ro` for tools such as Portainer, Watchtower and nginx-proxy. Replace `shoal.docker-socket: read-only` with `:ro`."},
 		{beforeUpgrade, hasRoutersUnderPolicy, "On a network with a [policy](networking.md#network-policy), a container can send only from its " +
