@@ -28,6 +28,8 @@ type Swarm struct {
 	Spec SwarmSpec
 	// SwitchingEncryption means that the nodes do not follow Spec.Encrypt yet.
 	SwitchingEncryption bool `json:",omitempty"`
+	// AccessSuspended is set in a cluster that was restored. It is true until an admin confirms suspended credentials.
+	AccessSuspended *bool `json:",omitempty"`
 	// MeshPool is set if the routing mesh does not use the default pool.
 	MeshPool netip.Prefix `json:",omitzero"`
 }

@@ -36,6 +36,9 @@ func TokenRows(credentials []access.Credential, now time.Time) []TokenRow {
 		rows[i].ID, rows[i].Type, rows[i].CreatedAt, rows[i].CreatedBy = c.ID, c.Type, timestamp(c.CreatedAt), c.CreatedBy
 		rows[i].Owner = c.Owner
 		rows[i].Parent = c.Parent
+		if c.Suspended {
+			rows[i].Expires += " (suspended)"
+		}
 		if len(c.Also) > 0 {
 			rows[i].Stacks += "; " + describeScopes(c.Also)
 		}

@@ -125,6 +125,8 @@ components:
             type: string
           nullable: true
           type: array
+        Suspended:
+          type: boolean
         Token:
           type: string
         Type:
@@ -182,6 +184,8 @@ components:
             type: string
           nullable: true
           type: array
+        Suspended:
+          type: boolean
         Type:
           type: string
       type: object

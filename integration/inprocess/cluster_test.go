@@ -120,6 +120,7 @@ func serveEngine(t testing.TB, socket string, streams http.Handler) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/version", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"ApiVersion":"1.41"}`) })
 	mux.HandleFunc("/info", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"Name":"fake"}`) })
+	mux.HandleFunc("/auth", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{}`) })
 	for _, list := range []string{"/networks", "/v1.41/networks", "/containers/json"} {
 		mux.HandleFunc(list, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `[]`) })
 	}

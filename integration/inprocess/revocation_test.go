@@ -86,7 +86,7 @@ func TestARestoreInPlaceKeepsRevocations(t *testing.T) {
 	newer := s.tokenOf(s.admin, "--role viewer newer")
 
 	restore := "restore --key-file " + keyFile + " " + file
-	s.admin.must(restore)
+	s.admin.must(restore, "has kept")
 	leaver.refused("token confirm -f", "revoked")
 	m.remoteUser(t).refused(certificate+"node ls", "revoked")
 	s.holderOf(s.IDToken("shoal", time.Minute, `"sub":"1","groups":["ops"]`)).refused(login, "no rule")
@@ -126,7 +126,8 @@ func TestARestoreOnANewHostSuspendsAccess(t *testing.T) {
 
 	admin := fresh.admin(t)
 	for range 2 { // the second restore is in place, and confirms nothing
-		admin.must("restore --key-file "+keyFile+" "+file, "shoal token confirm")
+		admin.must("restore --key-file "+keyFile+" "+file, "are suspended", "shoal token confirm")
+		admin.must("token ls", "(suspended)", "shoal token confirm")
 		leaver.refused("token confirm -f", "suspended")
 		pipeline.refused("stack ls", "suspended", "shoal token confirm")
 		fresh.remoteUser(t).refused(certificate+"node ls", "suspended")
@@ -143,6 +144,9 @@ func TestARestoreOnANewHostSuspendsAccess(t *testing.T) {
 	harness.Contains(t, fresh.follow("Access after a restore", "y\n", "NAME", "leaver"), "alice", "Confirmed")
 	leaver.refused("node ls", "revoked")
 	pipeline.must("stack ls")
+	if list := admin.must("token ls"); strings.Contains(list, "suspended") {
+		t.Errorf("confirmed credentials are listed as suspended:\n%s", list)
+	}
 	fresh.remoteUser(t).must(certificate + "node ls")
 	s.person(login, "dev@example.com", `"staff"`).must("stack ls")
 	joiner.join(fresh, swarm.NodeRoleWorker)

@@ -23,10 +23,14 @@ func (a *API) inspectSwarm(w http.ResponseWriter, _ *http.Request, v *state.View
 	out := swarm.Swarm{ClusterInfo: query.PresentCluster(c)}
 	out.JoinTokens.Worker, out.JoinTokens.Manager = a.config.Tokens(v)
 	extended := api.Swarm{Swarm: out, Spec: query.PresentSpec(c, out.Spec), SwitchingEncryption: c.Transport.Step != c.Transport.Goal()}
+	if !c.RestoredAt.IsZero() {
+		extended.AccessSuspended = new(c.SuspendsAccess())
+	}
 	if pool := allocator.MeshPool(c); pool != allocator.DefaultMeshPool() {
 		extended.MeshPool = pool
 	}
-	if c.Rebalance != "" || c.StandbyAfter != 0 || c.Transport != (state.Transport{}) || extended.MeshPool.IsValid() {
+	hasSettings := c.Rebalance != "" || c.StandbyAfter != 0 || c.Transport != (state.Transport{}) || extended.MeshPool.IsValid()
+	if hasSettings || extended.AccessSuspended != nil {
 		return writeJSON(w, extended)
 	}
 	return writeJSON(w, out)

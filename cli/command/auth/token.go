@@ -92,6 +92,9 @@ func list(s *command.Shell) *command.Command {
 				isOfOthers := filter.Contains("owner") && !slices.ContainsFunc(filter.Get("owner"), c.BelongsTo)
 				return isOfOthers || !filter.FuzzyMatch("name", c.Name) || !filter.ExactMatch("role", string(c.Role))
 			})
+			if slices.ContainsFunc(all, func(c access.Credential) bool { return c.Suspended }) {
+				s.Warn([]string{"credentials are suspended after a restore: revoke those that should not have access, then run 'shoal token confirm'"})
+			}
 			s.Report(all)
 			return format.Write(s.Out, format.Tokens(), l.Format, l.Quiet, format.TokenRows(all, time.Now()))
 		}),

@@ -234,8 +234,21 @@ func runRestore(ctx context.Context, s *command.Shell, path, keyFile string, d d
 		return err
 	}
 	_, err = fmt.Fprintln(s.Out, "Restored: this node is the only manager of its cluster. Run 'shoal node ls' to see which nodes have reconnected.\n"+
-		"Unless it has kept its own credentials, those of the backup are suspended until you run 'shoal token confirm'.\n"+
+		accessAfterRestore(ctx, api)+"\n"+
 		"Tasks with volumes start only when all nodes have reconnected or have been removed with 'shoal node rm'.\n"+
 		"To add managers, run 'shoal join-token manager' and follow the instructions, or promote workers with 'shoal node promote NODE'.")
 	return err
+}
+
+// accessAfterRestore says what has become of the credentials. A daemon of the last release does not report it.
+func accessAfterRestore(ctx context.Context, manager *client.Client) string {
+	cluster, err := manager.InspectSwarm(ctx)
+	switch {
+	case err != nil || cluster.AccessSuspended == nil:
+		return "Review the tokens, certificates and logins with 'shoal token confirm'."
+	case *cluster.AccessSuspended:
+		return "Tokens, certificates and logins are suspended, because this node may not know all revocations. The join tokens are new.\n" +
+			"Repeat the revocations and rotations since the backup, then run 'shoal token confirm'."
+	}
+	return "This manager has kept its credentials, registry logins, nodes and rotated secrets, so what was revoked stays revoked."
 }

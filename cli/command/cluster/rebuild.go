@@ -58,8 +58,8 @@ func (r *rebuildFlags) run(ctx context.Context, s *command.Shell, keyFile string
   1. Remove the lost nodes: 'shoal node ls', then 'shoal node rm --force ID...'.
   2. Add hosts with 'shoal join-token manager', and the node labels that your services need.
   3. Run 'shoal volume restore-lost'.
-Tokens, certificates and logins are suspended until you run 'shoal token confirm'.
-`, backup.ID, backup.TakenAt.UTC().Format(time.RFC3339))
+%s
+`, backup.ID, backup.TakenAt.UTC().Format(time.RFC3339), accessAfterRestore(ctx, api))
 	return err
 }
 
