@@ -48,7 +48,7 @@ func (k Known) keep(draft *state.Draft, now time.Time, log *slog.Logger) error {
 	if err := lineage.UpdateSecretUsers(draft, k.view, secrets, now); err != nil {
 		log.Error("restored services keep an earlier version of a rotated secret", "error", err)
 	}
-	return draft.Add(lineage.PlanKeptNodes(draft.View(), k.view))
+	return draft.Add(lineage.PlanKeptNodes(draft.View(), k.view, now))
 }
 
 // keepKeys returns the restored cluster with the known keys. If a revocation may be missing, that
