@@ -63,7 +63,7 @@ type Config struct {
 	FetchImage func(ctx context.Context, imageID string) (io.ReadCloser, error)
 	// FetchLayers is tried before FetchImage. Its archive may lack as many of the image's lowest layers as held returns.
 	FetchLayers func(ctx context.Context, imageID string, held func(layers []string) int) (io.ReadCloser, error)
-	// FindLoaded returns the ID of the image that was loaded on a manager under a name, or "". Optional.
+	// FindLoaded returns the ID of the image that was loaded on another node under a name, or "". Optional.
 	FindLoaded func(ctx context.Context, name string) (string, error)
 	// DialNode opens an HTTP/2 connection to another node, to copy a volume from it.
 	DialNode func(ctx context.Context, nodeID, addr string) (net.Conn, error)

@@ -98,7 +98,7 @@ type Config struct {
 	Fetch func(ctx context.Context, imageID string) (io.ReadCloser, error)
 	// FetchMissing is tried before Fetch, and may leave out layers that the engine has. It may be nil.
 	FetchMissing func(ctx context.Context, imageID string) (io.ReadCloser, error)
-	// FindLoaded returns the ID of the image that was loaded on a manager under a name, or "". It may be nil.
+	// FindLoaded returns the ID of the image that was loaded on another node under a name, or "". It may be nil.
 	FindLoaded func(ctx context.Context, name string) (string, error)
 	// SaveLog is called before a container is removed. An error postpones the removal. Optional.
 	SaveLog func(ctx context.Context, containerID string) error

@@ -4,8 +4,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/containerd/errdefs"
 	"github.com/distribution/reference"
 	"github.com/opencontainers/go-digest"
+
+	"shoal/internal/docker/enginerr"
 )
 
 // CopyRepository has a tag for each image that a node has copied from another. The reserved domain can never be a registry.
@@ -28,4 +31,10 @@ func HubTag(image string) string {
 		return ""
 	}
 	return reference.FamiliarString(reference.TagNameOnly(named))
+}
+
+// IsAbsent reports whether an engine's error says that a registry has no such image, as opposed to an outage.
+// Docker Hub denies access to a repository that does not exist.
+func IsAbsent(err error) bool {
+	return err != nil && (errdefs.IsNotFound(err) || IsDenied(err) || enginerr.NoImage.Matches(err.Error()))
 }

@@ -23,7 +23,8 @@ type FetchFunc func(ctx context.Context, imageID string) (io.ReadCloser, error)
 type Peers struct {
 	Whole   FetchFunc
 	Missing FetchFunc // leaves out the layers that the engine has
-	// FindLoaded returns the ID of the image that was loaded on a manager under a name, or "".
+	// FindLoaded returns the ID of the image that was loaded on another node under a name, or "".
+	// With errdefs.ErrFailedPrecondition, the name may be neither copied nor pulled.
 	FindLoaded func(ctx context.Context, name string) (string, error)
 }
 

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"shoal/api/runspec"
-	"shoal/internal/docker/pin"
 	"shoal/internal/docker/platform"
 	"shoal/worker/engine"
 )
@@ -73,7 +72,7 @@ type Request struct {
 type flightKey struct {
 	image, auth, platform string
 	must                  bool
-	verify                string // pull only if the registry has this reference; see pin.Origin
+	verify                string // only ask whether the registry has this reference; see pin.Origin
 	carried               bool   // from another node; image is an id, auth nobody's
 }
 
@@ -123,16 +122,16 @@ func (p *Puller) ensure(ctx context.Context, r Request) error {
 	case here && (r.Policy == runspec.PullNever || r.Policy == runspec.PullMissing):
 		return nil
 	}
-	if isLoaded, err := p.ensureLoaded(ctx, r, named, local); isLoaded || err != nil {
+	if isLoaded, err := p.ensureLoaded(ctx, r, named, local, here); isLoaded || err != nil {
 		return err
 	}
-	if here && r.Policy == "" && p.settled(named, local) {
+	if here && r.Policy == "" && p.settled(named) {
 		return nil
 	}
-	return p.ensurePulled(ctx, r, named, local, here)
+	return p.ensurePulled(ctx, r, named, here)
 }
 
-func (p *Puller) ensurePulled(ctx context.Context, r Request, named reference.Named, local engine.Image, here bool) error {
+func (p *Puller) ensurePulled(ctx context.Context, r Request, named reference.Named, here bool) error {
 	may := here && r.Policy == "" // it may fail
 	host := reference.Domain(named)
 	if !here {
@@ -144,9 +143,6 @@ func (p *Puller) ensurePulled(ctx context.Context, r Request, named reference.Na
 		}
 	}
 	key := flightKey{image: reference.FamiliarString(named), auth: r.Auth, platform: r.Platform, must: !may}
-	if may {
-		_, key.verify = pin.Origin(named, local.ID, local.Digests)
-	}
 	err := p.join(ctx, key, host, may)
 	switch {
 	case err == nil:
@@ -187,17 +183,18 @@ func notHere(r Request, local engine.Image) error {
 }
 
 // settled reports whether the local image needs no pull.
-func (p *Puller) settled(named reference.Named, local engine.Image) bool {
+func (p *Puller) settled(named reference.Named) bool {
 	if _, ok := named.(reference.Canonical); ok {
 		return true // a digest is the same everywhere
 	}
-	built, verify := pin.Origin(named, local.ID, local.Digests)
-	if built {
-		return true
-	}
+	return p.isDeaf(reference.Domain(named))
+}
+
+// isDeaf reports whether a registry or a reference is left alone.
+func (p *Puller) isDeaf(name string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return time.Now().Before(p.deaf[reference.Domain(named)]) || time.Now().Before(p.deaf[verify])
+	return time.Now().Before(p.deaf[name])
 }
 
 // join waits for the pull of this image, starting it if none is under way.
@@ -269,8 +266,8 @@ func (p *Puller) pull(ctx context.Context, key flightKey, host string, here bool
 	if key.carried {
 		return p.carry(ctx, key.image)
 	}
-	if key.verify != "" && !p.inRegistry(ctx, key) {
-		return nil
+	if key.verify != "" {
+		return p.verify(ctx, key, host)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -286,24 +283,4 @@ func (p *Puller) pull(ctx context.Context, key flightKey, host string, here bool
 		err = cause
 	}
 	return p.answer(key, host, err)
-}
-
-// inRegistry reports whether the registry confirms that the local image came from it.
-// A failure is remembered for this image only: behind a mirror, an unknown image
-// looks like an unreachable registry.
-func (p *Puller) inRegistry(ctx context.Context, key flightKey) bool {
-	store, ok := p.engine.(imageStore)
-	if !ok {
-		return true // the pull will find out
-	}
-	ctx, cancel := context.WithTimeout(ctx, AnswerTime)
-	defer cancel()
-	err := store.InRegistry(ctx, key.verify, key.auth)
-	if err != nil {
-		p.mu.Lock()
-		p.deaf[key.verify] = time.Now().Add(DeafTime)
-		p.mu.Unlock()
-		p.log.Debug("image not found in its registry; using the local image", "image", key.image, "error", err)
-	}
-	return err == nil
 }
