@@ -119,7 +119,7 @@ func (n *Node) ownUpload(ctx context.Context, rights access.Rights, stack string
 	return mgr.OwnImage(ctx, image.ID, stack, []string{image.Name})
 }
 
-// checkNotLoaded fails for the name of an image that was loaded on any manager.
+// checkNotLoaded fails for the name of an image that was loaded on any node.
 func (n *Node) checkNotLoaded(ctx context.Context, name string, lookUp func(ref string) error) error {
 	mgr := n.manager()
 	if mgr == nil {

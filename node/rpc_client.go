@@ -75,12 +75,19 @@ func (m *member) fetchImage(ctx context.Context, imageID string) (io.ReadCloser,
 	return m.openImage(ctx, m.shuffledManagers(), manager.PathImage+"/"+imageID)
 }
 
-// findLoaded returns the ID of the image that was loaded on a manager under a name, or "".
+// findLoaded returns the ID of the image that was loaded on another node under a name, or "".
+// It prefers the leader, whose state is current, but any manager will do.
 func (m *member) findLoaded(ctx context.Context, name string) (string, error) {
 	var loaded assignment.LoadedImage
-	err := m.rpc(ctx, assignment.LoadedImagePath, assignment.LoadedImage{Name: name}, &loaded)
+	err := m.rpc(ctx, assignment.LoadedImagePath, assignment.LoadedImageQuery{Name: name}, &loaded)
+	if errdefs.IsUnavailable(err) {
+		err = m.rpc(ctx, assignment.LoadedImagePath, assignment.LoadedImageQuery{Name: name, AllowStale: true}, &loaded)
+	}
 	if errdefs.IsNotFound(err) || errdefs.IsNotImplemented(err) { // a manager of the last release
 		return "", nil
+	}
+	if loaded.Refusal != "" {
+		return "", apierr.Precondition("%s", loaded.Refusal)
 	}
 	return loaded.ID, err
 }

@@ -42,5 +42,6 @@ const (
 	RateLimited  FailureKind = "rate-limited"
 	Denied       FailureKind = "denied" // without credentials
 	RefusedLogin FailureKind = "refused-login"
+	NoImage      FailureKind = "no-image"    // the repository lacks the tag or the digest
 	NoPlatform   FailureKind = "no-platform" // no node can run the image
 )

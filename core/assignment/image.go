@@ -48,13 +48,21 @@ type ImageSource struct {
 	Layers []string `json:"layers,omitempty"` // the image's diff IDs, lowest first
 }
 
-// LoadedImagePath takes a LoadedImage without its ID on the leader, and returns it with that.
+// LoadedImagePath takes a LoadedImageQuery on a manager, and returns a LoadedImage.
 const LoadedImagePath = "/rpc/loaded-image"
 
-// LoadedImage is an image that a user has loaded or built on a manager.
+// LoadedImageQuery asks what a name without a registry stands for.
+type LoadedImageQuery struct {
+	Name string `json:"name"` // as NAME:TAG
+	// AllowStale lets a manager respond that is not the leader.
+	AllowStale bool `json:"allowStale,omitempty"`
+}
+
+// LoadedImage is an image that a user has loaded or built on a node. If it is empty, the name stands for what its registry has.
 type LoadedImage struct {
-	Name string `json:"name"`         // as NAME:TAG
-	ID   string `json:"id,omitempty"` // empty: the name stands for what its registry has
+	ID string `json:"id,omitempty"`
+	// Refusal says why the name may be neither copied nor pulled.
+	Refusal string `json:"refusal,omitempty"`
 }
 
 // PrepullPath takes a Prepull on a node, and responds when the node has the image.

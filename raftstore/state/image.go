@@ -41,7 +41,7 @@ func (v *View) BuiltImage(id string) *BuiltImage { return tableGet(v.tables.buil
 // BuiltImages yields all records.
 func (v *View) BuiltImages() iter.Seq[*BuiltImage] { return tablePrefix(v.tables.builtImages, "") }
 
-// LoadedImage says that a name which revisions use stands for an image that a user has loaded or built on a manager,
+// LoadedImage says that a name which revisions use stands for an image that a user has loaded or built on a node,
 // and not for what Docker Hub has under it.
 type LoadedImage struct {
 	Name string // as NAME:TAG

@@ -59,7 +59,7 @@ func (a answer) forTarget(v *state.View, t *target) answer {
 }
 
 func remedyFor(f *imagespec.Failure) string {
-	if f.Kind == "" {
+	if f.Kind == "" || f.Kind == imagespec.NoImage {
 		return ""
 	}
 	return "; 'shoal registry ls' shows whether a working login covers this stack"

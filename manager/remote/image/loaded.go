@@ -2,18 +2,16 @@ package image
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"slices"
 	"time"
 
-	"github.com/distribution/reference"
-	"github.com/docker/docker/api/types/swarm"
 	"golang.org/x/sync/singleflight"
 
 	"shoal/api/stackspec"
-	"shoal/core/noderpc"
+	"shoal/core/assignment"
+	"shoal/internal/apierr"
 	"shoal/internal/docker/pin"
 	"shoal/manager/controller"
 	"shoal/manager/plan/query"
@@ -21,115 +19,82 @@ import (
 )
 
 const (
-	// lookupTime is what a manager, and then a registry, gets to respond about a name. Deploys and tasks wait for them.
+	// lookupTime is what the managers, the workers and a registry each get to respond about a name. Deploys and tasks wait for them.
 	lookupTime = 2 * time.Second
+	// refreshTime has room for the lookups of several versions, and for the write.
+	refreshTime = 20 * time.Second
 	// recheckEvery is how often the leader looks for new versions of loaded images, and for records that nothing uses.
 	recheckEvery = 10 * time.Minute
 )
 
-// Loaded finds the images that users have loaded or built on managers, and owns state.LoadedImage.
-// Workers are not asked: one of them could then decide what all other nodes run.
+// Loaded finds the images that users have loaded or built on nodes, and owns state.LoadedImage.
 type Loaded struct {
 	Store controller.Store
 	// Open asks the engine of a node for GET path.
 	Open func(ctx context.Context, nodeID, path string) (io.ReadCloser, error)
-	// InRegistry reports whether a registry has a NAME@DIGEST.
-	InRegistry func(ctx context.Context, ref, auth string) bool
+	// LookUp fails unless a registry has a reference.
+	LookUp func(ctx context.Context, ref, auth string) error
 
 	refreshes singleflight.Group
 }
 
-// inspection is what an engine says about an image.
-type inspection struct {
-	ID                    string
-	Created               string
-	RepoTags, RepoDigests []string
+// Holder returns a node that has a loaded image of a name, or "" if the name stands for what its registry has.
+func (l *Loaded) Holder(ctx context.Context, name string, lookUp func(ref string) error) (nodeID string) {
+	found, onWorkers := l.newSearch(name, lookUp).run(ctx)
+	if found == nil && len(onWorkers) > 0 {
+		found = onWorkers[0]
+	}
+	return query.Deref(found).NodeID
 }
 
-// Find returns the loaded image of a name, or nil if the name stands for what its registry has.
-// If the managers have several, it returns the newest.
-func (l *Loaded) Find(ctx context.Context, name string, inRegistry func(ref string) bool) *state.LoadedImage {
-	v := l.Store.View()
-	name = pin.HubTag(name)
-	named, err := reference.ParseNormalizedNamed(name)
-	if err != nil || !v.HasLevel(state.ImagesLevel) {
-		return nil
-	}
-	managers := reachableManagers(v)
-	replies := noderpc.Each(ctx, noderpc.Fanout[string]{Nodes: managers, Timeout: lookupTime}, func(ctx context.Context, nodeID string) (inspection, error) {
-		return l.inspect(ctx, nodeID, name)
-	})
-	recorded := v.LoadedImage(name)
-	var found *state.LoadedImage
-	var newest time.Time
-	for i, r := range replies {
-		if r.Err != nil || pin.IsCopy(r.Value.RepoTags) {
-			continue
-		}
-		isLoaded, verify := pin.Origin(named, r.Value.ID, r.Value.RepoDigests)
-		if verify != "" {
-			isLoaded = !inRegistry(verify)
-		}
-		created, _ := time.Parse(time.RFC3339, r.Value.Created) // a reproducible build has none
-		switch {
-		case isLoaded && (found == nil || created.After(newest)):
-			found = &state.LoadedImage{Name: name, ID: r.Value.ID, NodeID: managers[i]}
-			newest = created
-		case !isLoaded && recorded != nil && recorded.NodeID == managers[i]:
-			recorded = nil // a user has pulled the public image in its place
-		}
-	}
-	if found == nil && recorded != nil && userOf(v, name) != nil {
-		return recorded // other nodes may have copies
-	}
-	return found
-}
-
-func reachableManagers(v *state.View) (ids []string) {
-	for n := range v.Nodes() {
-		if n.Spec.Role == swarm.NodeRoleManager && n.Status.State != swarm.NodeStateDown {
-			ids = append(ids, n.ID)
-		}
-	}
-	return ids
-}
-
-func (l *Loaded) inspect(ctx context.Context, nodeID, name string) (found inspection, _ error) {
-	body, err := l.Open(ctx, nodeID, "/images/"+name+"/json")
-	if err != nil {
-		return found, err
-	}
-	err = json.NewDecoder(io.LimitReader(body, maxInspectBytes)).Decode(&found)
-	return found, errors.Join(err, body.Close())
-}
-
-// Refresh records the loaded image of a NAME:TAG that revisions use, and returns its ID, or "". It needs the leader.
-func (l *Loaded) Refresh(ctx context.Context, name string) (string, error) {
-	id, err, _ := l.refreshes.Do(name, func() (any, error) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTime+2*lookupTime) // other callers share the result
+// Refresh records and returns the loaded image of a NAME:TAG that revisions use. It needs the leader.
+func (l *Loaded) Refresh(ctx context.Context, name string) (assignment.LoadedImage, error) {
+	result, err, _ := l.refreshes.Do(name, func() (any, error) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), refreshTime) // other callers share the result
 		defer cancel()
 		return l.refresh(ctx, name)
 	})
-	text, _ := id.(string)
-	return text, err
+	loaded, _ := result.(assignment.LoadedImage)
+	return loaded, err
 }
 
-func (l *Loaded) refresh(ctx context.Context, name string) (id string, _ error) {
+// Recall is Refresh for any manager. It fails if the record must change, or if this replica is too far behind to have it.
+func (l *Loaded) Recall(ctx context.Context, name string) (assignment.LoadedImage, error) {
+	if !isUsed(l.Store.View(), name) {
+		return assignment.LoadedImage{}, apierr.Unavailable("this manager knows no service with that image yet")
+	}
+	return l.Refresh(ctx, name)
+}
+
+func (l *Loaded) refresh(ctx context.Context, name string) (loaded assignment.LoadedImage, _ error) {
 	v := l.Store.View()
 	var found *state.LoadedImage
-	if user := userOf(v, name); user != nil {
-		auth := v.RegistryAuth(user.Spec.Labels[stackspec.Label], name, authFor(user, name))
-		found = l.Find(ctx, name, func(ref string) bool {
-			ctx, cancel := context.WithTimeout(ctx, lookupTime)
-			defer cancel()
-			return l.InRegistry(ctx, ref, auth)
-		})
+	if isUsed(v, name) {
+		auths := authsFor(v, name)
+		s := l.newSearch(name, func(ref string) error { return l.lookUpWithAny(ctx, ref, auths) })
+		var onWorkers []*state.LoadedImage
+		if found, onWorkers = s.run(ctx); len(onWorkers) > 0 {
+			found, loaded.Refusal = s.chooseAmong(onWorkers)
+		}
 	}
-	id = query.Deref(found).ID
+	loaded.ID = query.Deref(found).ID
 	if len(planLoaded(v, name, found)) == 0 {
-		return id, nil
+		return loaded, nil
 	}
-	return id, l.Store.Update(ctx, func(v *state.View) ([]state.Change, error) { return planLoaded(v, name, found), nil })
+	return loaded, l.Store.Update(ctx, func(v *state.View) ([]state.Change, error) { return planLoaded(v, name, found), nil })
+}
+
+// lookUpWithAny keeps a private image from counting as loaded because one of its services has no valid login.
+func (l *Loaded) lookUpWithAny(ctx context.Context, ref string, auths []string) (err error) {
+	for _, auth := range auths {
+		ctx, cancel := context.WithTimeout(ctx, lookupTime)
+		err = l.LookUp(ctx, ref, auth)
+		cancel()
+		if !isAbsent(err) {
+			break
+		}
+	}
+	return err
 }
 
 func planLoaded(v *state.View, name string, found *state.LoadedImage) []state.Change {
@@ -145,7 +110,7 @@ func planLoaded(v *state.View, name string, found *state.LoadedImage) []state.Ch
 }
 
 // Run is a controller. It records a loaded image as soon as a service uses it, so that the loss of its
-// manager does not make the nodes pull a public one.
+// node does not make the nodes pull a public one.
 func (l *Loaded) Run(ctx context.Context) error {
 	var checked map[string]bool
 	var seen uint64
@@ -194,24 +159,26 @@ func hubTagsOf(r *state.Revision) (names []string) {
 	return names
 }
 
-// userOf returns a revision that has a NAME:TAG without a digest, or nil.
-func userOf(v *state.View, name string) *state.Revision {
+// isUsed reports whether a revision has a NAME:TAG without a digest.
+func isUsed(v *state.View, name string) bool {
 	for r := range v.AllRevisions() {
 		if slices.Contains(hubTagsOf(r), name) {
-			return r
+			return true
 		}
 	}
-	return nil
+	return false
 }
 
-// authFor returns the credentials that a revision has for one of its images.
-func authFor(r *state.Revision, name string) string {
-	for _, image := range Required(r) {
-		if pin.HubTag(image.Image) == name {
-			return image.Auth
+// authsFor returns the different credentials with which revisions pull a NAME:TAG.
+func authsFor(v *state.View, name string) (auths []string) {
+	for r := range v.AllRevisions() {
+		for _, image := range Required(r) {
+			if pin.HubTag(image.Image) == name {
+				auths = append(auths, v.RegistryAuth(r.Spec.Labels[stackspec.Label], name, image.Auth))
+			}
 		}
 	}
-	return ""
+	return query.Union(auths, nil)
 }
 
 // usesImage reports whether a revision, which may be nil, runs a built or loaded image.

@@ -209,8 +209,8 @@ func failureOf(q Query, err error) *imagespec.Failure {
 		return &imagespec.Failure{Kind: imagespec.RefusedLogin, Message: "registry " + host + " denies access to its login"}
 	case isDenied:
 		return &imagespec.Failure{Kind: imagespec.Denied, Message: "registry " + host + " denies access"}
-	case status == http.StatusNotFound:
-		return &imagespec.Failure{Message: "registry " + host + " does not have this tag"}
+	case status == http.StatusNotFound, !hasResponded && enginerr.NoImage.Matches(err.Error()):
+		return &imagespec.Failure{Kind: imagespec.NoImage, Message: "registry " + host + " does not have this tag"}
 	case hasResponded:
 		return &imagespec.Failure{Message: fmt.Sprintf("registry %s %v", host, response)}
 	}

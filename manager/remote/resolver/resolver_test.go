@@ -43,7 +43,7 @@ func TestResponsesOfRegistries(t *testing.T) {
 		{tag: "private", password: "right"},
 		{tag: "private", password: "wrong", kind: imagespec.RefusedLogin, message: "denies access"},
 		{tag: "private", kind: imagespec.Denied, message: "denies access"},
-		{tag: "deleted", message: "does not have this tag"},
+		{tag: "deleted", kind: imagespec.NoImage, message: "does not have this tag"},
 		{tag: "broken", message: "502 Bad Gateway"},
 		{tag: "1", isPeriodic: true},
 		{tag: "limited", kind: imagespec.RateLimited, message: "rate limit"},
