@@ -15,6 +15,11 @@ func (c *Client) ListRegistryLogins(ctx context.Context) ([]imagespec.Login, err
 	return get[[]imagespec.Login](ctx, c, imagespec.LoginsPath)
 }
 
+// ListStackRegistries returns the registries whose logins cover a stack, which need not exist. Its deployers may ask.
+func (c *Client) ListStackRegistries(ctx context.Context, stack string) ([]string, error) {
+	return get[[]string](ctx, c, objectPath("stacks", stack)+"/registries")
+}
+
 // CheckRegistryLogins is ListRegistryLogins after the registries have checked them.
 func (c *Client) CheckRegistryLogins(ctx context.Context) ([]imagespec.Login, error) {
 	return get[[]imagespec.Login](ctx, c, imagespec.LoginsPath+"?check=true")

@@ -38,6 +38,7 @@ func teamRequests(ctx context.Context, c *client.Client) map[string]error {
 		"GET /shoal/v1/image-tags?stack=shop":                                      errOf(c.ListImageTags(ctx, "shop")),
 		"GET /shoal/v1/registries?check=true":                                      errOf(c.CheckRegistryLogins(ctx)),
 		"GET /shoal/v1/git-sources/shop?polled=0001-01-01T00%3A00%3A00Z&wait=true": errOf(c.AwaitGitSync(ctx, "shop", time.Time{})),
+		"GET /shoal/v1/stacks/shop/registries":                                     errOf(c.ListStackRegistries(ctx, "shop")),
 		"GET /shoal/v1/registries":                                                 errOf(c.ListRegistryLogins(ctx)),
 		"POST /shoal/v1/registries/ghcr.io":                                        errOf(c.PutRegistryLogin(ctx, imagespec.LoginRequest{Registry: "ghcr.io"})),
 		"DELETE /shoal/v1/registries/ghcr.io":                                      c.RemoveRegistryLogin(ctx, "ghcr.io"),

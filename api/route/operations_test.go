@@ -126,6 +126,7 @@ func operations() map[string]operation {
 		"GET /services/{id}/missing-images": {
 			id: "ServiceListMissingImages", summary: "List the built images of a service's revisions that no node has", out: []api.MissingImage{},
 		},
+		"GET /stacks/{name}/registries": {id: "StackRegistryList", summary: "List the registries whose logins cover a stack", out: []string{}},
 		"GET /stacks/{name}/missing-images": {
 			id: "StackListMissingImages", summary: "List the built images of a stack's revisions that no node has", out: []api.MissingImage{},
 		},

@@ -112,6 +112,7 @@ func serviceRoutes() []Route {
 		{"DELETE /shoal/v1/stacks/{name}", Leader, Delete, Stacks, deployers()},
 		{"GET /shoal/v1/stacks/{name}/revisions", Leader, Get, Stacks, readers()},
 		{"GET /shoal/v1/stacks/{name}/missing-images", Leader, Get, Stacks, readers()},
+		{"GET /shoal/v1/stacks/{name}/registries", Leader, Get, Stacks, deployers()},
 		{"GET /shoal/v1/stacks/{name}/volumes", Leader, Get, Stacks, readers()},
 		{"GET /shoal/v1/stacks/{name}/variables", Leader, Get, Stacks, readers()},
 		{"GET /shoal/v1/stacks/{name}/inputs", Leader, Get, StackInputs, deployers()},

@@ -10597,6 +10597,37 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/stacks/{name}/registries:
+    get:
+      operationId: StackRegistryList
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  type: string
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the registries whose logins cover a stack
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: get
   /shoal/v1/stacks/{name}/revisions:
     get:
       operationId: StackRevisions

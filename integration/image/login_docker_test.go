@@ -74,6 +74,10 @@ func buildWithStaleLogins(t *testing.T, s *harness.RegistrySite) {
 	stale := base64.StdEncoding.EncodeToString([]byte(harness.RegUser + ":" + harness.RegWrongPassword))
 	user.Expect(t, fmt.Sprintf(deploy, fmt.Sprintf(`{"auths": {%q: {"auth": %q}}}`, s.Registry.Addr, stale)), 0)
 	user.Expect(t, fmt.Sprintf(deploy, `{"credsStore": "absent"}`), 0, "continuing without a login")
+	token := strings.TrimSpace(user.Expect(t, "shoal token create -q --role deployer --stack team-b --grant engine team-b", 0))
+	defer user.Expect(t, "shoal token rm team-b", 0)
+	asDeployer := fmt.Sprintf("echo {} >config.json; DOCKER_CONFIG=$PWD SHOAL_TOKEN=%s %q -H tcp://%s deploy --pull team-b", token, s.Bin, harness.At(s.Host(1).Addr, 2377))
+	user.Expect(t, asDeployer, 0, "on node "+s.Host(1).Name)
 }
 
 // moveAndRollBack has a node without the images pull both with the newest password.

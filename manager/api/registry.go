@@ -14,6 +14,7 @@ func (a *API) addRegistryRoutes(add func(method, pattern string, h handler)) {
 	add("GET", imagespec.LoginsPath, reader(a, a.listRegistryLogins))
 	add("POST", imagespec.LoginsPath+"/{name}", withBody(a.putRegistryLogin))
 	add("DELETE", imagespec.LoginsPath+"/{name}", a.changer(registrylogin.PlanRemoval))
+	add("GET", "/shoal/v1/stacks/{name}/registries", reader(a, listStackRegistries))
 	add("GET", imagespec.TagsPath, reader(a, a.listImageTags))
 }
 
@@ -29,6 +30,11 @@ func (a *API) listRegistryLogins(v *state.View, r *http.Request) ([]imagespec.Lo
 		return nil, err
 	}
 	return registrylogin.List(v), nil
+}
+
+// listStackRegistries relies on checkTarget, because the view of a deployer has no logins.
+func listStackRegistries(v *state.View, r *http.Request) ([]string, error) {
+	return imagespec.RegistriesFor(registrylogin.List(v.Whole()), pathRef(r)), nil
 }
 
 func (a *API) listImageTags(v *state.View, r *http.Request) ([]imagespec.Tag, error) {
