@@ -95,6 +95,8 @@ type BuildRequest struct {
 	// Reuse is the ID of an image from the same inputs. Nothing is built or sent then, and the
 	// request fails with 404 unless a node still has that image.
 	Reuse string `json:",omitempty"`
+	// Foreign are the images that the build must not read. The manager sets them for the builder.
+	Foreign []StackImage `json:",omitempty"`
 }
 
 // NeedsEngine returns the first setting that gives access to the builder beyond the build itself, or "".

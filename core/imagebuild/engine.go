@@ -52,6 +52,8 @@ type Engine struct {
 	Limits Limits
 	// Stack, if it is set, keeps BuildKit from sharing cached steps and cache mounts with the builds of other stacks.
 	Stack string
+	// Foreign are the images of other stacks. A build is stopped when it asks for one.
+	Foreign []imagespec.StackImage
 	// Step is called with each step of the Dockerfile that begins.
 	Step func(string)
 }
@@ -197,6 +199,8 @@ const lastLines = 20
 type stepError struct{ error }
 
 func (j *job) send(ctx context.Context, archive io.Reader, options build.ImageBuildOptions) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
 	response, err := j.Client.ImageBuild(ctx, archive, options)
 	if errdefs.IsInvalidArgument(err) { // the classic builder parses the Dockerfile before it responds
 		return &imagespec.BuildFailure{Message: err.Error()}
@@ -207,12 +211,14 @@ func (j *job) send(ctx context.Context, archive io.Reader, options build.ImageBu
 	defer response.Body.Close()
 	var said []string
 	j.progress = Progress{}
+	guard := foreignGuard{foreign: j.Foreign, stop: stop}
 	err = Read(response.Body, func(m jsonmessage.JSONMessage) {
 		var result build.Result
 		if m.Aux != nil && json.Unmarshal(*m.Aux, &result) == nil && result.ID != "" {
 			j.id = result.ID
 		}
 		steps, output := j.progress.Read(m)
+		guard.read(j.progress.lookups, m.Stream)
 		j.bases.readStatus(m)
 		j.bases.read(steps, lines(m.Stream))
 		said = slices.Concat(said, steps, lines(j.redact(output+m.Stream)))
@@ -222,6 +228,9 @@ func (j *job) send(ctx context.Context, archive io.Reader, options build.ImageBu
 			j.Step(step)
 		}
 	})
+	if guard.refusal != nil {
+		return guard.refusal
+	}
 	if _, hasFailed := errors.AsType[stepError](err); hasFailed {
 		return &imagespec.BuildFailure{Message: err.Error(), Output: said}
 	}

@@ -15,7 +15,7 @@ const (
 // ImagesLevel is the feature level of both kinds.
 const ImagesLevel = 6
 
-// BuiltImage says for which stacks an image was built or uploaded. A stack also owns the built images of its revisions.
+// BuiltImage says for which stacks an image was built, uploaded or deployed. It lasts while a node has the image.
 type BuiltImage struct {
 	ID string
 	swarm.Meta

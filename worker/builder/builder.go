@@ -140,6 +140,7 @@ func (b *Builder) run(ctx context.Context, request imagespec.BuildRequest, archi
 	engine := b.cfg.Engine()
 	engine.Step = step
 	engine.Stack = request.Stack
+	engine.Foreign = request.Foreign
 	err := b.Guard(ctx, func(ctx context.Context, limits imagebuild.Limits) error {
 		engine.Limits = limits
 		built, err := engine.Build(ctx, request.BuildOptions, files)

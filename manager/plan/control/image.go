@@ -4,13 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"shoal/api"
 	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 
-// imageRetention is how long the record of a built image lasts if no revision has the image.
-const imageRetention = 24 * time.Hour
+// ImageRetention is how long the record of a built image lasts at least, so that a deploy can follow a build.
+const ImageRetention = 24 * time.Hour
 
 // ImageOwner says that an image was built or uploaded for a stack.
 type ImageOwner struct {
@@ -19,20 +18,19 @@ type ImageOwner struct {
 	Names []string `json:"names"` // as NAME:TAG
 }
 
-// PlanImageOwner records the owner of an image, and deletes the records that have expired.
-func PlanImageOwner(v *state.View, owner ImageOwner, now time.Time) (changes []state.Change) {
+// IsRecorded reports whether the state has the owner and all names.
+func (o ImageOwner) IsRecorded(v *state.View) bool {
+	old := query.Deref(v.BuiltImage(o.ID))
+	isNew := func(name string) bool { return !slices.Contains(old.Names, name) }
+	return slices.Contains(old.Stacks, o.Stack) && !slices.ContainsFunc(o.Names, isNew)
+}
+
+// PlanImageOwner records the owner of an image.
+func PlanImageOwner(v *state.View, owner ImageOwner, now time.Time) []state.Change {
 	old := query.Deref(v.BuiltImage(owner.ID))
-	next := &state.BuiltImage{ID: owner.ID, Stacks: query.Union(old.Stacks, []string{owner.Stack}), Names: query.Union(old.Names, owner.Names)}
-	isKnown := slices.Equal(old.Stacks, next.Stacks) && slices.Equal(old.Names, next.Names)
-	if isKnown && now.Sub(old.UpdatedAt) < imageRetention/2 {
+	if owner.IsRecorded(v) && now.Sub(old.UpdatedAt) < ImageRetention/2 {
 		return nil
 	}
-	isKept := map[string]bool{owner.ID: true}
-	query.EachKeptSpec(v, func(s api.ServiceSpec) { isKept[query.Deref(s.Run).ImageID] = true })
-	for image := range v.BuiltImages() {
-		if !isKept[image.ID] && now.Sub(image.UpdatedAt) > imageRetention {
-			changes = append(changes, state.Delete(state.KindBuiltImage, image.ID))
-		}
-	}
-	return append(changes, state.Put(next))
+	next := &state.BuiltImage{ID: owner.ID, Stacks: query.Union(old.Stacks, []string{owner.Stack}), Names: query.Union(old.Names, owner.Names)}
+	return []state.Change{state.Put(next)}
 }

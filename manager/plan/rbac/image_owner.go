@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
 	"shoal/api/access"
+	"shoal/api/imagespec"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
@@ -20,8 +20,8 @@ import (
 
 // ownedImage is a built image with all its names and stacks.
 type ownedImage struct {
-	id            string
-	names, stacks []string
+	imagespec.StackImage
+	stacks []string
 }
 
 // ownedImages returns the images that were built or uploaded for stacks, or that their kept revisions have.
@@ -29,8 +29,8 @@ func ownedImages(v *state.View) []ownedImage {
 	byID := map[string]ownedImage{}
 	add := func(id string, names, stacks []string) {
 		image := byID[id]
-		image.id = id
-		image.names = query.Union(image.names, names)
+		image.ID = id
+		image.Names = query.Union(image.Names, names)
 		image.stacks = query.Union(image.stacks, stacks)
 		byID[id] = image
 	}
@@ -38,12 +38,21 @@ func ownedImages(v *state.View) []ownedImage {
 		add(image.ID, image.Names, image.Stacks)
 	}
 	query.EachKeptSpec(v, func(s api.ServiceSpec) {
-		if image := builtImageOf(&s.ServiceSpec, s.Run); image.id != "" {
-			stack := s.Labels[stackspec.Label]
-			add(image.id, image.tags(stack), []string{stack})
+		if image, stack := ImageOf(s); image.ID != "" {
+			add(image.ID, image.Names, []string{stack})
 		}
 	})
-	return slices.SortedFunc(maps.Values(byID), func(a, b ownedImage) int { return strings.Compare(a.id, b.id) })
+	return slices.SortedFunc(maps.Values(byID), func(a, b ownedImage) int { return strings.Compare(a.ID, b.ID) })
+}
+
+// ImageOf returns the built image of a service, if it has one, and the stack that thereby owns it.
+func ImageOf(s api.ServiceSpec) (_ imagespec.StackImage, stack string) {
+	image := builtImageOf(&s.ServiceSpec, s.Run)
+	if image.id == "" {
+		return imagespec.StackImage{}, ""
+	}
+	stack = s.Labels[stackspec.Label]
+	return imagespec.StackImage{ID: image.id, Names: image.tags(stack)}, stack
 }
 
 // tags returns the names of an image on the nodes. A builder may also have it under the default name of its service.
@@ -55,38 +64,16 @@ func (i builtImage) tags(stack string) []string {
 	return []string{pin.WithTag(i.name)}
 }
 
-// matches reports whether an engine may find the image under a reference.
-func (i ownedImage) matches(ref string) bool {
-	hex := strings.TrimPrefix(i.id, "sha256:")
-	if prefix := strings.TrimPrefix(ref, "sha256:"); prefix != "" && strings.HasPrefix(hex, prefix) {
-		return true
-	}
-	if _, digest, isPinned := strings.Cut(ref, "@"); isPinned {
-		return digest == i.id // as the containerd image store allows
-	}
-	hasOwnTag := strings.HasSuffix(ref, ":"+stackspec.UploadTag(i.id)) || strings.HasSuffix(ref, ":"+hex)
-	return hasOwnTag || slices.Contains(i.names, ref)
-}
-
-func (i ownedImage) repositories() (repositories []string) {
-	for _, name := range i.names {
-		if named, err := reference.ParseNormalizedNamed(name); err == nil {
-			repositories = append(repositories, reference.FamiliarName(named))
-		}
-	}
-	return repositories
-}
-
 // foreignImages returns those that the holder of rights may not use.
-func foreignImages(images []ownedImage, rights access.Rights) (foreign []ownedImage) {
+func foreignImages(images []ownedImage, rights access.Rights) (foreign []imagespec.StackImage) {
 	isShared := func(repository string) bool { return rights.Shares(access.Image, repository) }
 	hasGrants := len(rights.Grants) > 0 || len(rights.Also) > 0
 	for _, image := range images {
 		if slices.ContainsFunc(image.stacks, rights.Covers) {
 			continue
 		}
-		if !hasGrants || !slices.ContainsFunc(image.repositories(), isShared) {
-			foreign = append(foreign, image)
+		if !hasGrants || !slices.ContainsFunc(image.Repositories(), isShared) {
+			foreign = append(foreign, image.StackImage)
 		}
 	}
 	return foreign
@@ -115,24 +102,28 @@ func (a *admission) useImages(spec *swarm.ServiceSpec, run *runspec.Spec) {
 	a.refuseImages(foreignImages(a.images(), a.rights), refs)
 }
 
-func (a *admission) refuseImages(foreign []ownedImage, refs []string) {
+func (a *admission) refuseImages(foreign []imagespec.StackImage, refs []string) {
 	for _, ref := range refs {
 		tagged := pin.WithTag(ref)
 		for _, image := range foreign {
-			if image.matches(ref) || image.matches(tagged) {
-				grant := append(image.repositories(), "*")[0]
-				a.refuse("image %s was built for another stack and requires the grant %s:%s", ref, access.Image, grant)
+			if image.Matches(ref) || image.Matches(tagged) {
+				a.refuse("%s", image.Refusal(ref))
 			}
 		}
 	}
 }
 
-// CheckBases refuses a build that reads an image of another stack. hasUnknown means that refs may lack some of its images.
-func CheckBases(v *state.View, rights access.Rights, refs []string, hasUnknown bool) error {
+// ForeignImages returns the built images that the holder of rights may not use.
+func ForeignImages(v *state.View, rights access.Rights) []imagespec.StackImage {
 	if HasAllImages(rights) {
 		return nil
 	}
-	foreign := foreignImages(ownedImages(v), rights)
+	return foreignImages(ownedImages(v), rights)
+}
+
+// CheckBases refuses a build that reads an image of another stack. hasUnknown means that refs may lack some of its images.
+func CheckBases(v *state.View, rights access.Rights, refs []string, hasUnknown bool) error {
+	foreign := ForeignImages(v, rights)
 	if hasUnknown && len(foreign) > 0 {
 		return apierr.Denied("cannot tell whether the Dockerfile uses an image of another stack: " +
 			"in FROM, use only a name, or arguments in the forms ${NAME} and ${NAME:-DEFAULT}")

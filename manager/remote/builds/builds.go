@@ -77,6 +77,7 @@ func (s Server) Serve(w http.ResponseWriter, r *http.Request) error {
 	if err := checkBases(v, rights, request, builder); err != nil {
 		return err
 	}
+	request.Foreign = rbac.ForeignImages(v, rights)
 	if !rights.Has(access.Engine) {
 		files = http.MaxBytesReader(nil, io.NopCloser(files), imagebuild.MaxArchiveBytes)
 	}
