@@ -218,6 +218,8 @@ func (s *builderSite) deployWithoutDocker(t *testing.T) {
 	onbuild := fmt.Sprintf(`printf 'FROM %s:base AS base\nONBUILD COPY --from=%%s /base /taken\nFROM base\n' >blog/web/Dockerfile; `, s.Repo)
 	foreign := strings.TrimSpace(s.admin.Expect(t, "shoal service inspect -f {{.Spec.TaskTemplate.ContainerSpec.Image}} shop_api", 0))
 	s.admin.Expect(t, fmt.Sprintf(onbuild, foreign)+deploy, 1, "requires the grant image:shop-api")
+	s.admin.Expect(t, fmt.Sprintf(onbuild, s.Repo+":base")+deploy, 0)
+	s.has(t, "blog_web", "/taken", "first")
 	s.admin.Expect(t, "shoal stack rm blog", 0)
 }
 

@@ -32,17 +32,26 @@ func transferFrom(t *testing.T, s *harness.Site, h *lab.Host) {
 	s.Converged(t, h, name, len(s.Hosts()))
 }
 
-// loadedByHand has a worker run two versions of an image that only the manager's engine has.
+// loadedByHand has a worker run two versions of an image that only the manager's engine has. Before that, only another
+// worker has it, which is not enough while Docker Hub does not respond.
 func loadedByHand(t *testing.T, s *harness.Site) {
 	manager, worker := s.Host(1), s.Host(2)
+	build := func(h *lab.Host, version string) {
+		dockerfile := "FROM " + harness.Image + "\nLABEL version=" + version
+		_, err := h.RunInput(t.Context(), dockerfile, "env", "DOCKER_BUILDKIT=0", "docker", "-H", "unix://"+h.DockerSocket(), "build", "-t", "by-hand", "-")
+		harness.Must(t, err)
+	}
+	onWorker := " --constraint node.hostname==" + worker.Name + " by-hand"
+	build(s.Host(3), "stray")
+	harness.Shoal(t, manager, strings.Fields("service create -d --name refused"+onWorker)...)
+	harness.AwaitOutput(t, manager, "service ps --no-trunc refused", "was loaded on worker "+s.Host(3).Name)
+	harness.Shoal(t, manager, "service", "rm", "refused")
 	for _, step := range [][2]string{
-		{"first", "service create --name loaded --update-monitor 100ms --constraint node.hostname==" + worker.Name + " by-hand"},
+		{"first", "service create --name loaded --update-monitor 100ms --pull always" + onWorker},
 		{"second", "service update --force loaded"},
 	} {
 		version, command := step[0], step[1]
-		dockerfile := "FROM " + harness.Image + "\nLABEL version=" + version
-		_, err := manager.RunInput(t.Context(), dockerfile, "env", "DOCKER_BUILDKIT=0", "docker", "-H", "unix://"+manager.DockerSocket(), "build", "-t", "by-hand", "-")
-		harness.Must(t, err)
+		build(manager, version)
 		harness.Shoal(t, manager, strings.Fields(command)...)
 		id := s.Converged(t, manager, "loaded", 1)[0].Status.ContainerStatus.ContainerID
 		if got := harness.Docker(t, manager, "inspect", "-f", "{{.Config.Labels.version}}", id); got != version {
