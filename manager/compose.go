@@ -14,6 +14,7 @@ import (
 	"shoal/manager/api"
 	"shoal/manager/controller"
 	"shoal/manager/controller/ca"
+	"shoal/manager/controller/imageowner"
 	"shoal/manager/leader"
 	"shoal/manager/remote/image"
 	"shoal/manager/remote/quorum"
@@ -93,7 +94,7 @@ func (m *Manager) composeLeader(store apiStore) (err error) {
 		"announcement":  m.membership.Summon,
 		"consistency":   m.comparison.Run,
 		"features":      m.levels.raiseLevel,
-		"image-owners":  image.Owners{Store: m.store, Inventory: m.nodes.imageInventory}.Run,
+		"image-owners":  imageowner.Owners{Store: m.store, Inventory: m.nodes.imageInventory}.Run,
 		"loaded-images": m.loaded.Run,
 		"prepull":       image.Prepuller{Store: m.store, Pull: m.nodes.prepull, Log: m.log}.Run,
 		"tunnel-keys":   m.ca.RotateOverlayKeys,

@@ -1,5 +1,7 @@
 package assignment
 
+import "slices"
+
 // The calls of image garbage collection.
 const (
 	// UnusedImagesPath takes a node's []Image on the leader, and returns the IDs of those that it may remove.
@@ -27,6 +29,11 @@ type ImageInventory struct {
 	Aliases []string `json:"aliases,omitempty"`
 	// Complete means that the node has no image that is not listed.
 	Complete bool `json:"complete,omitempty"`
+}
+
+// Has reports whether the node has an image, under its own ID or an alias.
+func (i ImageInventory) Has(id string) bool {
+	return slices.Contains(i.Permanent, id) || slices.Contains(i.Collectable, id) || slices.Contains(i.Aliases, id)
 }
 
 // The calls that transfer a built image. Each path is followed by the image's ID.

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"shoal/api"
-	"shoal/core/assignment"
 	"shoal/core/noderpc"
 	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
@@ -30,7 +29,7 @@ func Missing(ctx context.Context, v *state.View, images []api.MissingImage, ask 
 		inventory, err := ask(ctx, nodeID)
 		mu.Lock()
 		defer mu.Unlock()
-		images = slices.DeleteFunc(images, func(image api.MissingImage) bool { return holds(inventory, image.ID) })
+		images = slices.DeleteFunc(images, func(image api.MissingImage) bool { return inventory.Has(image.ID) })
 		if len(images) == 0 {
 			stop()
 		}
@@ -46,8 +45,4 @@ func Missing(ctx context.Context, v *state.View, images []api.MissingImage, ask 
 		}
 	}
 	return images
-}
-
-func holds(inventory assignment.ImageInventory, id string) bool {
-	return slices.Contains(inventory.Permanent, id) || slices.Contains(inventory.Collectable, id) || slices.Contains(inventory.Aliases, id)
 }

@@ -1,4 +1,6 @@
-package image
+// Package imageowner keeps a state.BuiltImage for as long as a node has the image, which outlasts its revisions and its stack.
+// It adds the owners that revisions imply, and deletes the records.
+package imageowner
 
 import (
 	"context"
@@ -10,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/core/assignment"
 	"shoal/core/noderpc"
 	"shoal/manager/controller"
 	"shoal/manager/plan/control"
@@ -18,16 +21,22 @@ import (
 	"shoal/raftstore/state"
 )
 
-// sweepEvery is how often the leader looks for records of images that are gone.
-const sweepEvery = time.Hour
+const (
+	// sweepEvery is how often the leader looks for records of images that are gone.
+	sweepEvery = time.Hour
+	// askTime is what a node gets to list its images.
+	askTime = 10 * time.Second
+	// atOnce is how many nodes are asked at a time.
+	atOnce = 32
+)
 
-// Owners keeps a state.BuiltImage for as long as a node has the image, which outlasts its revisions and its stack.
+// Owners is the controller. Both fields are required.
 type Owners struct {
 	Store     controller.Store
-	Inventory InventoryFunc
+	Inventory func(ctx context.Context, nodeID string) (assignment.ImageInventory, error)
 }
 
-// Run is a controller.
+// Run reconciles until ctx ends.
 func (o Owners) Run(ctx context.Context) error {
 	var seen uint64
 	var sweepAt time.Time
@@ -122,7 +131,7 @@ func (o Owners) dropHeld(ctx context.Context, v *state.View, images map[string]*
 		inventory, err := o.Inventory(ctx, n.ID)
 		mu.Lock()
 		defer mu.Unlock()
-		maps.DeleteFunc(images, func(id string, _ *state.BuiltImage) bool { return holds(inventory, id) })
+		maps.DeleteFunc(images, func(id string, _ *state.BuiltImage) bool { return inventory.Has(id) })
 		return inventory.Complete, err
 	})
 	return !slices.ContainsFunc(replies, func(r noderpc.Reply[bool]) bool { return r.Err != nil || !r.Value })
