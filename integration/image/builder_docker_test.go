@@ -215,7 +215,7 @@ func (s *builderSite) deployWithoutDocker(t *testing.T) {
 	s.admin.Expect(t, deploy, 0, "image blog-web is up to date", "no changes")
 	s.admin.Expect(t, "sed -i 's/build: web/build: {context: web, network: host}/' blog/compose.yaml; echo 4 >blog/web/index.html; "+deploy, 1, "grant engine")
 	s.admin.Expect(t, "cp work/compose.yaml blog; echo FROM shop-api >blog/web/Dockerfile; "+deploy, 1, "requires the grant image:shop-api")
-	onbuild := fmt.Sprintf(`printf 'FROM %s:base AS base\nONBUILD COPY --from=%%s /base /taken\nFROM base\n' >blog/web/Dockerfile; `, s.Repo)
+	onbuild := fmt.Sprintf(`printf 'FROM %s:base AS base\nONBUILD COPY --from=%%s /base /taken\nFROM base\nCOPY index.html /www/\n' >blog/web/Dockerfile; `, s.Repo)
 	foreign := strings.TrimSpace(s.admin.Expect(t, "shoal service inspect -f {{.Spec.TaskTemplate.ContainerSpec.Image}} shop_api", 0))
 	s.admin.Expect(t, fmt.Sprintf(onbuild, foreign)+deploy, 1, "requires the grant image:shop-api")
 	s.admin.Expect(t, fmt.Sprintf(onbuild, s.Repo+":base")+deploy, 0)
