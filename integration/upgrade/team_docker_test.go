@@ -43,7 +43,7 @@ func newTeamUpgrade(cluster *upgrade) *teamUpgrade {
 	u.addProvider()
 	u.logIn(u.released)
 	u.createDisk()
-	u.admin.Expect(t, "shoal cluster upgrade --dry-run", 1, "has no SSH destination")
+	u.checkDryRun()
 	u.BlockClusterPort(t) // the task of the Git source must not need it
 	return u
 }
