@@ -63,6 +63,7 @@ func (m *Manager) rpcHandlers() authz.Handlers {
 
 		"POST " + PathConnectToWorker:         ConnectBack(m.cfg.DialPeer),
 		"POST " + PathRestart:                 wire.Handle(m.restarting),
+		"POST " + assignment.AddressPath:      wire.HandleJSON(m.assignAddresses),
 		"POST " + pathImageOwner:              wire.Handle(m.serveImageOwner),
 		"POST " + assignment.LoadedImagePath:  wire.HandleJSON(m.serveLoadedImage),
 		"POST " + pathListCertificate:         wire.Handle(m.serveListing),

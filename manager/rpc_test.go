@@ -41,6 +41,7 @@ func rpcMatrix() map[string][]pki.Role {
 		"POST " + PathDetach:           nodes,
 		"POST " + PathAttachments:      nodes,
 		"POST " + assignment.LeasePath: nodes,
+		"POST /rpc/task-address":       nodes,
 		"POST " + PathWake:             nodes,
 		"POST " + PathConnectToWorker:  nodes,
 		"GET " + PathImage + "/":       nodes,

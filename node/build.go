@@ -92,7 +92,7 @@ func (m *member) newWorker(registry prometheus.Registerer) (*worker.Worker, erro
 		Wake:        m.wakeService,
 		PeerAlive:   func(id string) bool { return m.gossip.Presence(id).Presence == gossip.Alive },
 		RenewLeases: m.leaseRenewer(), LeaseDir: m.cfg.Socket + ".leases",
-		Sockets: m.node.sockets,
+		Sockets: m.node.sockets, RequestAddresses: m.requestAddresses,
 
 		ReservedMemory: m.cfg.ReservedMemory, ImageGCFree: m.cfg.ImageGCFree, UnusedImages: m.unusedImages,
 		ImageExpiry: m.cfg.ImageExpiry, FetchLayers: m.fetchLayers, FindLoaded: m.findLoaded, LogRetention: m.cfg.LogRetention, LogMaxBytes: m.cfg.LogMaxBytes,

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strconv"
@@ -67,6 +68,15 @@ func (m *member) tryManagers(managers []pki.Manager, call func(addr string) erro
 // wakeService asks the leader to start a task of a sleeping service.
 func (m *member) wakeService(ctx context.Context, serviceID string) error {
 	return m.rpc(ctx, manager.PathWake, manager.Wake{ServiceID: serviceID}, nil)
+}
+
+// requestAddresses returns none if the managers are of the last release, so that the engine assigns them.
+func (m *member) requestAddresses(ctx context.Context, request assignment.AddressRequest) (addrs []netip.Prefix, err error) {
+	err = m.rpc(ctx, assignment.AddressPath, request, &addrs)
+	if errdefs.IsNotFound(err) || errdefs.IsNotImplemented(err) {
+		return nil, nil
+	}
+	return addrs, err
 }
 
 // fetchImage opens an image that another node has, through any manager: this

@@ -71,6 +71,8 @@ type Config struct {
 	ClusterPort, GossipPort uint16
 	// Wake asks the leader to start a task of a sleeping service.
 	Wake func(ctx context.Context, serviceID string) error
+	// RequestAddresses calls a manager; see network.Config.
+	RequestAddresses func(context.Context, assignment.AddressRequest) ([]netip.Prefix, error)
 	// PeerAlive reports whether gossip reaches a node; nil: traffic avoids only the nodes that managers report down.
 	PeerAlive func(nodeID string) bool
 	// RenewLeases calls a manager. LeaseDir is shared with the guard, and should be in memory.
@@ -252,7 +254,7 @@ func (w *Worker) join(known *assignment.Known, orphans *network.Orphans) error {
 	}
 	config := network.Config{
 		Engine: w.engine, Plane: plane, NodeID: cfg.NodeID, ClusterID: cfg.ClusterID, Known: known, Orphans: orphans, Applied: w.applied,
-		Containers: containers, IPv6: kernelHasIPv6(), Log: cfg.Log, Registerer: cfg.Registerer,
+		Containers: containers, IPv6: kernelHasIPv6(), Log: cfg.Log, Registerer: cfg.Registerer, RequestAddresses: cfg.RequestAddresses,
 	}
 	if err := w.addIngress(&config); err != nil {
 		return err

@@ -206,6 +206,7 @@ func rpcRoutes() []Route {
 		{"POST /rpc/detach", ManagerRPC, Delete, Attachments, nodes()},
 		{"POST /rpc/attachments", ManagerRPC, List, Attachments, nodes()},
 		{"POST /rpc/lease", ManagerRPC, Update, Volumes, nodes()},
+		{"POST /rpc/task-address", ManagerRPC, Update, Tasks, nodes()},
 		{"POST /rpc/wake", ManagerRPC, Update, Services, nodes()},
 		{"POST /rpc/connect-to-worker", ManagerRPC, Create, Diagnostics, nodes()},
 		{"GET /rpc/image/", ManagerRPC, Get, Images, nodes()},

@@ -114,7 +114,7 @@ type TaskNetwork struct {
 	Ingress   bool           `json:"ingress,omitempty"`
 	Addrs     []netip.Prefix `json:"addrs,omitempty"` // with the length of their subnets
 	// Local is set for a network that is not an overlay. It is not part of the fabric,
-	// and Addrs has only static addresses.
+	// and Addrs lacks what the engine assigns.
 	Local *LocalNetwork `json:"local,omitempty"`
 	// RoutesOnly is set on ingress for a task without published ports. Only proxies use its interface.
 	RoutesOnly bool `json:"routesOnly,omitempty"`

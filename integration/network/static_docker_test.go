@@ -134,26 +134,38 @@ networks: {lan: {external: true}, front: {external: true}}
 	harness.Contains(t, harness.Docker(t, h2, "network", "inspect", "-f", "{{.Id}} {{.Driver}} {{.Scope}}", "lan"), id+" macvlan swarm")
 
 	harness.Shoal(t, h1, strings.Fields("network create -d macvlan --scope swarm --subnet 192.168.78.0/24 --ip-range 192.168.78.16/30 -o parent=eth0 shared")...)
-	s.CreateService(t, "everywhere", "--mode global --network shared")
-	s.Converged(t, h1, "everywhere", 3)
-	var assigned []string
+	fillsRange(t, s, "everywhere", "shared", "192.168.78.")
 	for _, h := range s.Hosts() {
-		assigned = append(assigned, s.TaskNamespace(t, h, "everywhere").Addrs(t, "eth0")...)
+		harness.Docker(t, h, strings.Fields("network create --config-only --subnet 192.168.79.0/24 --ip-range 192.168.79.16/30 -o parent=eth0 same")...)
 	}
-	harness.Contains(t, fmt.Sprint(assigned), "192.168.78.17", "192.168.78.18", "192.168.78.19")
-	s.TaskNamespace(t, h1, "everywhere").Reaches(t, harness.At(assigned[1], 8080), "to "+assigned[0])
+	harness.Docker(t, h1, strings.Fields("network create -d macvlan --scope swarm --config-from same equal")...)
+	fillsRange(t, s, "alike", "equal", "192.168.79.")
+	harness.Shoal(t, h1, "service", "update", "--force", "--update-parallelism", "0", "alike") // in a full range
 
 	harness.Docker(t, h1, "service", "create", "-d", "--name", "lost", "--network", "lan", "--constraint", "node.hostname==h3", harness.Image)
 	harness.WaitFor(t, "the missing configuration to be reported", func() (string, bool) {
 		out := harness.Docker(t, h1, "service", "ps", "--no-trunc", "lost")
 		return out, strings.Contains(out, "needs the config-only network cfg")
 	})
-	harness.Docker(t, h1, "service", "rm", "lost", "client", "bridged", "default", "mixed", "mv_dns", "everywhere")
-	harness.Docker(t, h1, "network", "rm", "lan", "local", "front", "shared")
+	harness.Docker(t, h1, "service", "rm", "lost", "client", "bridged", "default", "mixed", "mv_dns", "everywhere", "alike")
+	harness.Docker(t, h1, "network", "rm", "lan", "local", "front", "shared", "equal")
 	harness.WaitFor(t, "the engine's networks to be removed", func() (string, bool) {
 		out, err := h1.Docker(t.Context(), "network", "ls")
 		return out, err == nil && !strings.Contains(out, ".shoal-")
 	})
+}
+
+// fillsRange starts a task on each node of a network whose range has three addresses.
+func fillsRange(t *testing.T, s *harness.Site, service, network, prefix string) {
+	t.Helper()
+	s.CreateService(t, service, "--mode global --network "+network)
+	s.Converged(t, s.Host(1), service, 3)
+	var assigned []string
+	for _, h := range s.Hosts() {
+		assigned = append(assigned, s.TaskNamespace(t, h, service).Addrs(t, "eth0")...)
+	}
+	harness.Contains(t, fmt.Sprint(assigned), prefix+"17", prefix+"18", prefix+"19")
+	s.TaskNamespace(t, s.Host(1), service).Reaches(t, harness.At(assigned[1], 8080), "to "+assigned[0])
 }
 
 func staticAddress(t *testing.T, s *harness.Site) {

@@ -37,6 +37,8 @@ type Network struct {
 	// InspectNetwork tells.
 	Containers []string
 	Addrs      map[string][]netip.Addr // of Containers, by ID
+	// LANSubnets are those of Subnets from which the engine itself assigns addresses on a parent interface.
+	LANSubnets []Subnet
 }
 
 // Endpoint is a container's place on a network.

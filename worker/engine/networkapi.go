@@ -263,6 +263,11 @@ func networkOf(got network.Inspect) Network {
 		n.Subnets = append(n.Subnets, s)
 	}
 	slices.SortFunc(n.Subnets, func(a, b Subnet) int { return a.Prefix.Addr().Compare(b.Prefix.Addr()) }) // IPv4 first
+	hasOwnIPAM := got.IPAM.Driver == "" || got.IPAM.Driver == "default"
+	if hasOwnIPAM && got.Options["parent"] != "" {
+		isUnused := func(s Subnet) bool { return !s.Prefix.IsValid() || s.Prefix.Addr().Is6() && !got.EnableIPv6 }
+		n.LANSubnets = slices.DeleteFunc(slices.Clone(n.Subnets), isUnused)
+	}
 	return n
 }
 

@@ -2,6 +2,7 @@ package executor
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 
 	"github.com/docker/docker/api/types/mount"
@@ -68,7 +69,12 @@ func mayBeShared(t assignment.Task, m mount.Mount) bool {
 
 // sharedAddress names an address on the hosts' own network, which a replacement may have.
 func sharedAddress(t assignment.Task) string {
-	i := slices.IndexFunc(t.Networks, func(n assignment.TaskNetwork) bool { return n.Local != nil && len(n.Addrs) > 0 })
+	i := slices.IndexFunc(t.Networks, func(n assignment.TaskNetwork) bool {
+		if n.Local != nil && n.Local.ConfigFrom != "" { // only a static address moves
+			return slices.ContainsFunc(n.Addrs, netip.Prefix.IsSingleIP)
+		}
+		return n.Local != nil && len(n.Addrs) > 0
+	})
 	if i < 0 {
 		return ""
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"regexp"
 	"slices"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/core/assignment"
+	"shoal/core/taskstate"
 	"shoal/internal/wakeup"
 	"shoal/worker/engine"
 )
@@ -54,7 +56,11 @@ func (n *Network) localEndpoints(ctx context.Context, t assignment.Task) (endpoi
 		if err != nil {
 			return nil, err
 		}
-		ep := endpoint(id, tn.Addrs, true)
+		addrs, err := n.localAddrs(ctx, t, tn, id)
+		if err != nil {
+			return nil, fmt.Errorf("get an address on network %s: %w", tn.Local.Name, err)
+		}
+		ep := endpoint(id, addrs, true)
 		// As on Swarm, this network has the default route. But the engine publishes
 		// ports only on the network that has it, and only if that is a bridge.
 		ep.Foreign, ep.Priority = true, 1
@@ -64,6 +70,32 @@ func (n *Network) localEndpoints(ctx context.Context, t assignment.Task) (endpoi
 		endpoints = append(endpoints, ep)
 	}
 	return endpoints, nil
+}
+
+// localAddrs completes a task's addresses from the range of this node's config-only network. The leader chooses
+// them, because other nodes may have the same range. A task that restarts, maybe without a leader, keeps what it has.
+func (n *Network) localAddrs(ctx context.Context, t assignment.Task, tn assignment.TaskNetwork, engineID string) ([]netip.Prefix, error) {
+	hasStarted := t.Status.State > taskstate.Ready
+	if tn.Local.ConfigFrom == "" || hasStarted || n.cfg.RequestAddresses == nil {
+		return tn.Addrs, nil
+	}
+	config, err := n.cfg.Engine.InspectNetwork(ctx, tn.Local.ConfigFrom)
+	if err != nil || len(config.LANSubnets) == 0 {
+		return tn.Addrs, err
+	}
+	local, err := n.cfg.Engine.InspectNetwork(ctx, engineID)
+	if err != nil {
+		return nil, err
+	}
+	request := assignment.AddressRequest{TaskID: t.ID, NetworkID: tn.NetworkID, InUse: local.Addrs}
+	for _, s := range config.LANSubnets {
+		request.Pools = append(request.Pools, assignment.AddressPool{Subnet: s.Prefix, Range: s.Range, Gateway: s.Gateway, Reserved: s.Reserved})
+	}
+	addrs, err := n.cfg.RequestAddresses(ctx, request)
+	if len(addrs) == 0 {
+		return tn.Addrs, err
+	}
+	return addrs, err
 }
 
 func (n *Network) ensureLocal(ctx context.Context, tn assignment.TaskNetwork) (id string, err error) {

@@ -70,6 +70,8 @@ type Config struct {
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // none
 	Containers Containers            // none: network namespaces are left alone
+	// RequestAddresses gets a task's addresses on a LAN from the leader. If it is nil or returns none, the engine assigns them.
+	RequestAddresses func(context.Context, assignment.AddressRequest) ([]netip.Prefix, error)
 }
 
 // Network is the networks of a node. It is safe for concurrent use.

@@ -90,9 +90,11 @@ func highest(subnet netip.Prefix) netip.Addr {
 
 // families are the pools of a network: those of IPv4, those of IPv6. Everything
 // on the network gets one address of each.
-func families(n *state.Network) (families [][]space) {
+func families(n *state.Network) [][]space { return familiesOf(poolsOf(n)) }
+
+func familiesOf(pools []state.Pool) (families [][]space) {
 	var v4, v6 []space
-	for _, p := range poolsOf(n) {
+	for _, p := range pools {
 		if p.Subnet.Addr().Is4() {
 			v4 = append(v4, spaceOf(p))
 		} else {
@@ -105,6 +107,10 @@ func families(n *state.Network) (families [][]space) {
 		}
 	}
 	return families
+}
+
+func hasFamily(addrs []netip.Prefix, family []space) bool {
+	return slices.ContainsFunc(addrs, func(a netip.Prefix) bool { return a.Addr().Is4() == family[0].first.Is4() })
 }
 
 func usableOf(family []space) (n uint64) {

@@ -74,7 +74,7 @@ func localWarnings(r *network.CreateRequest) (warnings []string) {
 }
 
 // poolsOf returns the pools that tasks get addresses from. Those of a macvlan or ipvlan network are shared by all
-// nodes. A bridge is private to its node, and only each engine knows the pools of a config-only network.
+// nodes. A bridge is private to its node, and the pools of a config-only network come with a node's request.
 func poolsOf(n *state.Network) (pools []state.Pool) {
 	if !n.NodeLocal {
 		return n.Pools
@@ -100,7 +100,12 @@ func localPool(c network.IPAMConfig) (p state.Pool) {
 			p.Reserved = append(p.Reserved, a)
 		}
 	}
-	if p.Subnet.IsValid() && !p.Gateway.IsValid() { // the engine takes the first usable address of the range
+	return withGateway(p)
+}
+
+// withGateway adds the gateway that the engine takes if none is set: the first usable address of the range.
+func withGateway(p state.Pool) state.Pool {
+	if p.Subnet.IsValid() && !p.Gateway.IsValid() {
 		p.Gateway = spaceOf(p).first
 		if p.Gateway == p.Subnet.Masked().Addr() {
 			p.Gateway = p.Gateway.Next()
@@ -111,11 +116,12 @@ func localPool(c network.IPAMConfig) (p state.Pool) {
 
 // localStart is where to look for an address of a node-local network. Like the engine, it prefers the lowest, since
 // the LAN may use higher ones. It skips those that engines may have assigned themselves to tasks that still run.
-func localStart(v *state.View, n *state.Network) (start uint64) {
+func localStart(v *state.View, n *state.Network, counts func(*state.Task) bool) (start uint64) {
 	// An engine that replaces tasks start-first uses two addresses for each; the subnet and the gateway take two more.
 	const perTask = 4
 	for t := range v.TasksOfNetwork(n.ID) {
-		if slices.ContainsFunc(t.Networks, func(on state.TaskNetwork) bool { return on.NetworkID == n.ID && len(on.Addrs) == 0 }) {
+		lacksAddrs := slices.ContainsFunc(t.Networks, func(on state.TaskNetwork) bool { return on.NetworkID == n.ID && len(on.Addrs) == 0 })
+		if lacksAddrs && counts(t) {
 			start += perTask
 		}
 	}

@@ -227,10 +227,10 @@ func (p *planner) network(t *state.Task, id string, static []runspec.Address) (a
 	at.Addrs, at.NodeLocal = staticOn(n, static), n.NodeLocal
 	first := start(t.ID, id)
 	if n.NodeLocal {
-		first = localStart(p.view, n)
+		first = localStart(p.view, n, func(*state.Task) bool { return true })
 	}
 	for _, family := range families(n) {
-		if slices.ContainsFunc(at.Addrs, func(a netip.Prefix) bool { return a.Addr().Is4() == family[0].first.Is4() }) {
+		if hasFamily(at.Addrs, family) {
 			continue
 		}
 		if text := cmp.Or(p.short[id], p.work.full[id]); text != "" {

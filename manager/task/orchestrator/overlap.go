@@ -1,6 +1,9 @@
 package orchestrator
 
 import (
+	"slices"
+	"time"
+
 	"shoal/core/taskstate"
 	"shoal/manager/task/binding"
 	"shoal/manager/task/orchestrator/update"
@@ -34,6 +37,23 @@ func (p *planner) allowsOverlap(revision uint64) bool {
 	s := *p.svc
 	s.Spec.TaskTemplate = r.Spec.TaskTemplate
 	needsOwn := r.Run != nil && (r.Run.Exclusive() != "" || r.Run.Identity != "" || len(r.Run.Devices)+len(r.Run.DeviceRequests) > 0)
+	needsOwn = needsOwn || slices.ContainsFunc(state.OverlaysOf(&s.Spec), p.hasRangePerNode)
 	p.overlapping[revision] = !needsOwn && binding.OverlapConflict(p.view, &s) == ""
 	return p.overlapping[revision]
+}
+
+// hasRangePerNode reports whether a network has its addresses from a config-only network, which may have only one.
+func (p *planner) hasRangePerNode(networkID string) bool {
+	n := p.view.Network(networkID)
+	return n != nil && n.Spec.ConfigFrom != nil && n.DriverState.Name != "bridge"
+}
+
+// StopsBefore reports whether next starts only once old, a task of the same slot, has stopped.
+func StopsBefore(v *state.View, old, next *state.Task) bool {
+	p := newPlanner(v, next.ServiceID, time.Time{})
+	if p.svc == nil || next.Desired != taskstate.Ready || next.Moves != "" {
+		return false
+	}
+	isReplacement := old.SameIteration(next) && p.svc.RoleOf(old) == p.svc.RoleOf(next)
+	return isReplacement && !p.startsFirst(old) && !p.overlaps(old, next)
 }
