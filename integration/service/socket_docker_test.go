@@ -58,6 +58,7 @@ func dockerSocketInTasks(t *testing.T, s *harness.Site) {
 		curlIn(t, h2, "admin", `"LocalNodeState":"active"`, socket+"/info")
 		curlIn(t, h1, "reader", "tools_prometheus", socket+"/v1.41/services")
 		curlIn(t, h1, "reader", "drop :ro", "-X DELETE", socket+"/services/tools_web")
+		directoriesAreReadOnly(t, h1)
 		curlIn(t, h1, "engine", `"LocalNodeState":"inactive"`, socket+"/info")
 	}
 	if after := containers(); after != before {
@@ -66,6 +67,18 @@ func dockerSocketInTasks(t *testing.T, s *harness.Site) {
 	admin := harness.EngineDocker(t, h1, "ps", "-q", "--filter", "name=tools_admin")
 	if audit := harness.Shoal(t, h1, "audit"); !strings.Contains(audit, "container "+admin) {
 		t.Errorf("the audit log does not name container %s:\n%s", admin, audit)
+	}
+}
+
+// directoriesAreReadOnly uses the mounts of cAdvisor, and makes its requests.
+func directoriesAreReadOnly(t *testing.T, h *lab.Host) {
+	for _, path := range []string{"/var/run/docker.sock", "/rootfs/run/docker.sock", "/rootfs" + h.ShoalSocket()} {
+		curlIn(t, h, "monitor", "drop :ro", "-X POST --unix-socket", path, "http://docker/volumes/create")
+	}
+	curlIn(t, h, "monitor", "curl: (7)", "--unix-socket", "/rootfs"+h.ShoalSocket()+".tasks/cluster.sock", "http://docker/_ping")
+	id := harness.EngineDocker(t, h, "ps", "-q", "--filter", "name=tools_admin")
+	for path, want := range map[string]string{"/info": `"DockerRootDir":"/`, "/version": `"ApiVersion"`, "/containers/" + id + "/json": `"Pid":`} {
+		curlIn(t, h, "monitor", want, socket+path)
 	}
 }
 

@@ -37,9 +37,12 @@ func remount(pid int, source, target string, readOnly bool) error {
 			return fmt.Errorf("open_tree (requires Linux 5.2): %w", treeErr)
 		case have.Mode().Type() == os.ModeSocket:
 			// The kernel cannot mount over a deleted file.
-			if err := unix.Unmount(target, unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW); errors.Is(err, unix.EINVAL) {
-				return nil // the task's own socket
-			} else if err != nil {
+			// A socket that is not a mount is the task's own, or the host has created it again in a mounted directory.
+			err := unix.Unmount(target, unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW)
+			isUnmounted := errors.Is(err, unix.EINVAL)
+			if isUnmounted && !readOnly {
+				return nil
+			} else if err != nil && !isUnmounted {
 				return fmt.Errorf("unmount: %w", err)
 			}
 		case !have.Mode().IsRegular():

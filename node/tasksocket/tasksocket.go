@@ -151,14 +151,17 @@ func (s *Server) Substitute(source string, readOnly bool) (string, error) {
 	switch {
 	case samePath(source, s.cfg.Socket):
 		name = daemonSocket
-	case !slices.ContainsFunc([]string{"/var/run/docker.sock", "/run/docker.sock", s.cfg.EngineSocket},
-		func(socket string) bool { return samePath(source, socket) }):
+	case !slices.ContainsFunc(s.engineSockets(), func(socket string) bool { return samePath(source, socket) }):
 		return "", nil
 	}
 	if readOnly {
 		name = readOnlySocket
 	}
 	return filepath.Join(s.dir, name), s.serve(name)
+}
+
+func (s *Server) engineSockets() []string {
+	return []string{"/var/run/docker.sock", "/run/docker.sock", s.cfg.EngineSocket}
 }
 
 // samePath reports whether two paths name the same file, also through links.

@@ -40,12 +40,14 @@ func unusedSocketLabel(c *swarm.ContainerSpec) bool {
 		!slices.ContainsFunc(c.Mounts, func(m mount.Mount) bool { return path.Ext(path.Clean(m.Source)) == ".sock" })
 }
 
-// socketDirectory returns the directory of the Docker socket, if c mounts it but not the socket itself.
+// socketDirectory returns the directory of the Docker socket, if c mounts it writable, but not the socket itself.
 func socketDirectory(c *swarm.ContainerSpec) (dir string) {
 	for _, m := range query.Deref(c).Mounts {
 		switch source := path.Clean(m.Source); source {
 		case "/var/run", "/run":
-			dir = source
+			if !m.ReadOnly {
+				dir = source
+			}
 		case "/var/run/docker.sock", "/run/docker.sock":
 			return ""
 		}
