@@ -108,6 +108,13 @@ func (p *Plane) PortConflicts() []string {
 	return p.conflicts
 }
 
+// IsUnfiltered reports whether the kernel refuses the filter of source addresses.
+func (p *Plane) IsUnfiltered() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.isUnfiltered
+}
+
 // HostPortsBound tells the plane that the engine publishes these ports for a task, so
 // that UDP clients that were already sending reach it. It does not block.
 func (p *Plane) HostPortsBound(ports []swarm.PortConfig) {
@@ -126,7 +133,8 @@ func (p *Plane) noteHost(f finding) {
 	p.mu.Lock()
 	resized := p.mtu != 0 && (p.mtu != f.mtu || p.local != f.local)
 	p.local = f.local
-	changed := resized || !slices.Equal(p.conflicts, f.taken)
+	changed := resized || !slices.Equal(p.conflicts, f.taken) || p.isUnfiltered != f.isUnfiltered
+	p.isUnfiltered = f.isUnfiltered
 	p.mtu, p.conflicts = f.mtu, f.taken
 	p.mu.Unlock()
 	if resized {

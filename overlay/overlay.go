@@ -42,7 +42,7 @@ type Config struct {
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // none
 	DNSStandby dns.Standby           // none: DNS stops with the daemon
-	// OnHostChange is called when the underlay's MTU or PortConflicts has changed.
+	// OnHostChange is called when the underlay's MTU, PortConflicts or IsUnfiltered has changed.
 	// It must not block. Optional.
 	OnHostChange func()
 	// Wake asks the leader to start a task of a sleeping service. Optional.
@@ -87,6 +87,8 @@ type Plane struct {
 	local     netip.Addr
 	conflicts []string
 	starting  map[string]hold.Task // by task ID; see TaskStarted
+
+	isUnfiltered bool
 }
 
 // New returns a Plane that does nothing until Run.
@@ -160,7 +162,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	g.Go(func() error { return p.keepFirewall(ctx, rules) })
 	g.Go(func() error { return p.parts.filter.ResetFlows(ctx) })
 	g.Go(func() error { return p.parts.filter.ResetUDPFlows(ctx) })
-	g.Go(func() error { return p.parts.source.Run(ctx) })
+	g.Go(func() error { return p.parts.source.Run(ctx, func() { wakeup.Send(p.wake) }) })
 	g.Go(func() error { return p.parts.names.Run(ctx) })
 	g.Go(func() error { return p.parts.holder.Run(ctx) })
 	g.Go(func() error { return p.parts.paths.Probe(ctx, p.steer) })

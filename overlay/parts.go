@@ -46,8 +46,10 @@ type parts struct {
 	taken   []string    // as last found
 	waiting bool        // links had to leave something out
 
-	owners  map[string]*assignment.Service // see policyOwners
-	holdErr atomic.Pointer[error]          // why connections cannot be held
+	owners map[string]*assignment.Service // see policyOwners
+	// isUnfiltered means that the last audit could not write the filter of source addresses.
+	isUnfiltered bool
+	holdErr      atomic.Pointer[error] // why connections cannot be held
 }
 
 // finding is what came of a round through all parts.
@@ -59,6 +61,8 @@ type finding struct {
 	newlyTaken []string
 	mtu        int        // of the underlay
 	local      netip.Addr // see facts
+
+	isUnfiltered bool // see parts
 }
 
 func newParts(cfg Config) (*parts, error) {
@@ -95,6 +99,7 @@ func (p *parts) apply(k assignment.Known, starting []hold.Task) (f finding, err 
 	at.canHold, at.starting = p.prepareHolding(k), starting
 	p.owners = policyOwners(k, p.owners)
 	at.owners = p.owners
+	at.routerMACs = p.source.Routers()
 	w := plan(k, at)
 	p.source.Set(w.source)
 	names := p.namer.table(k, p.cfg.NodeID)
@@ -122,6 +127,7 @@ func (p *parts) apply(k assignment.Known, starting []hold.Task) (f finding, err 
 	p.names.Set(names)
 	p.addr, f.mtu = k.Peers[p.cfg.NodeID].Addr, at.mtu
 	f.local = at.local
+	f.isUnfiltered = p.isUnfiltered
 	if err := p.setFilter(w.filter, &f); err != nil {
 		return f, err
 	}
@@ -249,6 +255,8 @@ func (p *parts) audit() (f finding, err error) {
 	repaired, ingressErr := sandbox.Repair()
 	f.repaired = append(f.repaired, repaired...)
 	repaired, sourceErr := p.source.Audit()
+	p.isUnfiltered = sourceErr != nil
+	f.isUnfiltered = p.isUnfiltered
 	f.repaired = append(f.repaired, repaired...)
 	f.local, f.mtu = underlay(p.addr)
 	p.subnets = nil

@@ -32,6 +32,8 @@ type facts struct {
 	canHold  bool
 	starting []hold.Task
 	owners   map[string]*assignment.Service // see policyOwners
+	// routerMACs are those of the local containers that may send from addresses that nobody has.
+	routerMACs [][6]byte
 }
 
 // wants is what each part has to do.
@@ -116,6 +118,7 @@ func plan(k assignment.Known, f facts) wants {
 	p.stalePeers(endpoints)
 	p.policies(endpoints)
 	p.sources()
+	p.senders(endpoints)
 	p.w.filter.Known, p.w.filter.Local = distinct(p.w.filter.Known), distinct(p.w.filter.Local)
 	return p.w
 }

@@ -1,6 +1,7 @@
 package overlay
 
 import (
+	"fmt"
 	"testing"
 
 	"shoal/api/netpolicy"
@@ -36,5 +37,26 @@ func TestPolicyOfARemovedServiceAppliesAfterARestart(t *testing.T) {
 	}
 	if got := plan(known, facts{nodeID: "n1", owners: policyOwners(known, nil)}).filter.Policies; len(got) != 1 {
 		t.Errorf("policies %v", got)
+	}
+}
+
+func TestOnlyEndpointsSendOnANetworkWithAPolicy(t *testing.T) {
+	on := func(networkID, address string) assignment.EndpointNetwork {
+		return assignment.EndpointNetwork{NetworkID: networkID, Addrs: ips(address)}
+	}
+	known := assignment.Known{}.With(assignment.Fabric{
+		Peers:    []assignment.Peer{{NodeID: "n1", Addr: ips("192.0.2.1")[0]}},
+		Networks: []assignment.Network{{ID: "back", VNI: 4097}, {ID: "front", VNI: 4098}},
+		Services: []assignment.Service{{ID: "db", Policy: &netpolicy.Policy{Egress: netpolicy.Rules{Restricted: true}}}, {ID: "web"}},
+		Endpoints: []assignment.Endpoint{
+			{ID: "a", ServiceID: "db", NodeID: "n2", Networks: []assignment.EndpointNetwork{on("back", "10.0.1.2")}},
+			{ID: "b", ServiceID: "web", NodeID: "n1", Networks: []assignment.EndpointNetwork{on("back", "10.0.1.3"), on("front", "10.0.2.3")}},
+			{ID: "c", ServiceID: "web", NodeID: "n1", Networks: []assignment.EndpointNetwork{on("front", "10.0.2.4")}},
+		},
+	})
+	got := plan(known, facts{nodeID: "n1", owners: policyOwners(known, nil), routerMACs: [][6]byte{{2, 66, 10, 0, 1, 3}}}).filter.Senders
+	const want = "{[shoalb1001] [10.0.1.2 10.0.1.3 10.0.2.3] [[2 66 10 0 1 2] [2 66 10 0 1 3]]}"
+	if fmt.Sprint(got) != want {
+		t.Errorf("got %v, want %s", got, want)
 	}
 }

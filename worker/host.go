@@ -71,12 +71,19 @@ func (w *Worker) describe(ctx context.Context) (swarm.NodeDescription, error) {
 	d, err := w.engine.Describe(ctx)
 	d.Resources.MemoryBytes = max(d.Resources.MemoryBytes-w.cfg.ReservedMemory, 0)
 	if conflicts := w.portConflicts(); len(conflicts) > 0 {
-		if d.Engine.Labels == nil {
-			d.Engine.Labels = map[string]string{}
-		}
-		d.Engine.Labels[assignment.PortConflictsLabel] = strings.Join(conflicts, ",")
+		setEngineLabel(&d, assignment.PortConflictsLabel, strings.Join(conflicts, ","))
+	}
+	if w.plane != nil && w.plane.IsUnfiltered() {
+		setEngineLabel(&d, assignment.UnfilteredLabel, "true")
 	}
 	return d, err
+}
+
+func setEngineLabel(d *swarm.NodeDescription, key, value string) {
+	if d.Engine.Labels == nil {
+		d.Engine.Labels = map[string]string{}
+	}
+	d.Engine.Labels[key] = value
 }
 
 // SyncContainers configures the standalone containers on cluster networks. Call

@@ -122,6 +122,8 @@ func narrow(before, after Want) (b, a Want) {
 	b.Policies, a.Policies = trim(b.Policies, a.Policies, Policy.equal)
 	b.Local, a.Local = trim(b.Local, a.Local, equal)
 	b.Known, a.Known = trim(b.Known, a.Known, equal)
+	b.Senders.Addrs, a.Senders.Addrs = trim(b.Senders.Addrs, a.Senders.Addrs, equal)
+	b.Senders.MACs, a.Senders.MACs = trim(b.Senders.MACs, a.Senders.MACs, func(x, y [6]byte) bool { return x == y })
 	return b, a
 }
 
@@ -139,6 +141,7 @@ func trim[T any](a, b []T, equal func(x, y T) bool) (x, y []T) {
 func sameFrame(a, b Want) bool {
 	return a.MeshBridge == b.MeshBridge && a.MeshLink == b.MeshLink && a.TunnelLink == b.TunnelLink && a.Queues == b.Queues &&
 		a.GuardMesh == b.GuardMesh && (len(a.Policies) == 0) == (len(b.Policies) == 0) &&
+		(len(a.Senders.Bridges) == 0) == (len(b.Senders.Bridges) == 0) &&
 		a.Port == b.Port && a.SealedPort == b.SealedPort && a.Resolver == b.Resolver && slices.Equal(a.MeshPools, b.MeshPools) && slices.Equal(a.Homes, b.Homes)
 }
 

@@ -130,6 +130,7 @@ func shapes() map[string]nftables.Set {
 	}
 	addStaleShapes(m)
 	addPolicyShapes(m)
+	addSenderShapes(m)
 	return m
 }
 
@@ -181,6 +182,7 @@ func (b *batch) build(w Want, counts map[string]uint64) {
 	b.forward(w)
 	b.isolate(w)
 	b.enforcePolicies(w)
+	b.checkSenders(w.Senders)
 }
 
 // guard keeps out what must not come in, before connections are tracked.
@@ -333,6 +335,7 @@ func elementsOf(w Want) map[string][]nftables.SetElement {
 		}
 	}
 	addBridges(add, w)
+	addSenders(add, w.Senders)
 	for _, p := range w.Ports {
 		for _, key := range portTarget(p).keys {
 			add(setPorts, key)

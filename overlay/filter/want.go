@@ -62,6 +62,7 @@ type Want struct {
 	PolicyBridges []string
 	// GuardMesh drops the connections of ingress interfaces that are not in Local yet, because their task may have a policy.
 	GuardMesh bool
+	Senders   Senders
 }
 
 // Demand says how new connections to a VIP or Port are observed.

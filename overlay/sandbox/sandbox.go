@@ -119,15 +119,17 @@ func (s *Sandbox) SetLink(addr netip.Addr, mtu int, mac net.HardwareAddr) error 
 	return nil
 }
 
-// SetHostAlias sets the alias of the host end of the interface that has addr, if that is a veth pair.
-func (s *Sandbox) SetHostAlias(addr netip.Addr, alias string) error {
+// SetHostAlias replaces the alias of the host end of the interface that has addr, if that is a veth pair.
+func (s *Sandbox) SetHostAlias(addr netip.Addr, next func(old string) string) error {
 	link, err := s.linkWith(addr)
 	if err != nil || link.Type() != "veth" {
 		return err
 	}
 	peer, err := s.hostEnd(link)
-	if err == nil && peer.Attrs().Alias != alias {
-		err = netlink.LinkSetAlias(peer, alias)
+	if err == nil {
+		if alias := next(peer.Attrs().Alias); alias != peer.Attrs().Alias {
+			err = netlink.LinkSetAlias(peer, alias)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("record the addresses of %s: %w", link.Attrs().Name, err)

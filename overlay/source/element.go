@@ -17,6 +17,9 @@ const (
 // setConfined has the indexes of the ports that may send only from their own addresses.
 const setConfined = "confined"
 
+// setPresent has the indexes of the ports that existed when the daemon stopped.
+const setPresent = "present"
+
 // setTaken names the set of the addresses that have an owner.
 func setTaken(addrBytes int) string { return "taken" + strconv.Itoa(8*addrBytes) }
 
@@ -36,6 +39,10 @@ func (e elements) allow(index, addr []byte) {
 	e[element{setOwn(len(addr)), string(slices.Concat(index, addr, padding))}] = true
 }
 
+func indexKey(index int) []byte {
+	return binary.NativeEndian.AppendUint32(nil, uint32(index)) //nolint:gosec // an index is positive
+}
+
 // elementsOf returns the content of all sets. ports are keyed by their index.
 func elementsOf(w Want, ports map[int]port) elements {
 	e := elements{}
@@ -51,14 +58,14 @@ func elementsOf(w Want, ports map[int]port) elements {
 		byNamespace[p.namespace] = append(byNamespace[p.namespace], p.addrs...)
 	}
 	for number, p := range ports {
-		index := binary.NativeEndian.AppendUint32(nil, uint32(number)) //nolint:gosec // an index is positive
+		index := indexKey(number)
 		e.take(p.mac)
 		e.allow(index, p.mac)
 		for _, a := range byNamespace[p.namespace] {
 			e.take(a.AsSlice())
 			e.allow(index, a.AsSlice())
 		}
-		if p.isIn(w.Confined) {
+		if p.isIn(w.Confined) && !p.isRouter {
 			e[element{setConfined, string(index)}] = true
 		}
 	}

@@ -6,6 +6,7 @@
 package source
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"maps"
 	"net/netip"
 	"reflect"
+	"slices"
 	"sync"
 	"syscall"
 
@@ -63,11 +65,12 @@ func (f *Filter) Set(w Want) {
 	wakeup.Send(f.changed)
 }
 
-// Run follows Set and the ports until ctx ends.
-func (f *Filter) Run(ctx context.Context) error {
+// Run follows Set and the ports until ctx ends. It calls onRouters, which must not block, when Routers has changed.
+func (f *Filter) Run(ctx context.Context, onRouters func()) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return nlwatch.Repeat(ctx, f.log, f.watch, f.forgetPorts) })
 	g.Go(func() error {
+		var routers [][6]byte
 		for {
 			select {
 			case <-f.changed:
@@ -76,6 +79,10 @@ func (f *Filter) Run(ctx context.Context) error {
 			}
 			if err := f.update(); err != nil {
 				f.log.Debug("failed to filter source addresses", "error", err) // the next audit repairs and reports it
+			}
+			if now := f.Routers(); !slices.Equal(now, routers) {
+				routers = now
+				onRouters()
 			}
 		}
 	})
@@ -142,21 +149,53 @@ func (f *Filter) wanted() (elements, error) {
 	if f.want == nil {
 		return nil, nil
 	}
-	for f.ports == nil {
-		links, err := netlink.LinkList()
-		if errors.Is(err, netlink.ErrDumpInterrupted) {
-			continue
-		} else if err != nil {
-			return nil, fmt.Errorf("list links: %w", err)
-		}
-		f.ports = map[int]port{}
-		for _, link := range links {
-			if p, isPort := portOf(link.Attrs()); isPort {
-				f.ports[link.Attrs().Index] = p
-			}
-		}
+	if err := f.listPorts(); err != nil {
+		return nil, err
 	}
 	return elementsOf(*f.want, f.ports), nil
+}
+
+// Routers returns the MAC addresses of the ports that are not confined; see NextAlias.
+func (f *Filter) Routers() (macs [][6]byte) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	_ = f.listPorts() // the next audit reports it
+	for _, p := range f.ports {
+		if p.isRouter {
+			macs = append(macs, [macBytes]byte(p.mac))
+		}
+	}
+	slices.SortFunc(macs, func(a, b [6]byte) int { return bytes.Compare(a[:], b[:]) })
+	return macs
+}
+
+// listPorts does nothing if they are known. The caller holds f.mu.
+func (f *Filter) listPorts() error {
+	if f.ports != nil {
+		return nil
+	}
+	links, err := listLinks()
+	if err != nil {
+		return err
+	}
+	f.ports = map[int]port{}
+	for _, link := range links {
+		if p, isPort := portOf(link.Attrs()); isPort {
+			f.ports[link.Attrs().Index] = p
+		}
+	}
+	return nil
+}
+
+func listLinks() ([]netlink.Link, error) {
+	for {
+		links, err := netlink.LinkList()
+		if err == nil {
+			return links, nil
+		} else if !errors.Is(err, netlink.ErrDumpInterrupted) {
+			return nil, fmt.Errorf("list links: %w", err)
+		}
+	}
 }
 
 func (f *Filter) update() error {
@@ -169,17 +208,27 @@ func (f *Filter) update() error {
 	return f.write(want)
 }
 
-// release leaves only the confinement of ports. Owners of addresses would become stale, and an earlier
-// release that takes over would give those addresses to tasks that then could not send.
+// release leaves the filter in effect for the ports that exist. Owners of addresses become stale, so it must
+// not apply to later ones: those of a container that the engine restarts, or of an earlier release that takes over.
 func (f *Filter) release() error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	if f.written == nil {
 		return nil
 	}
-	rest := maps.Clone(f.written)
-	maps.DeleteFunc(rest, func(e element, _ bool) bool { return e.set == setTaken(len(e.key)) })
-	return f.write(rest)
+	links, err := listLinks()
+	if err != nil {
+		return err
+	}
+	want := maps.Clone(f.written)
+	for _, link := range links {
+		want[element{setPresent, string(indexKey(link.Attrs().Index))}] = true
+	}
+	if err := f.write(want); err != nil {
+		return err
+	}
+	f.written = nil
+	return exemptNewPorts()
 }
 
 // write is one transaction. The caller holds f.writing.

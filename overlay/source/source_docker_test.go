@@ -107,13 +107,19 @@ func TestOnlyOwnAddressesPass(t *testing.T) {
 	pinThread(t)
 	must(t, unix.Unshare(unix.CLONE_NEWNET))
 	shell(t, "ip link add br0 up type bridge; sysctl -qew net.bridge.bridge-nf-call-iptables=0 net.bridge.bridge-nf-call-ip6tables=0")
-	const confined, router, starting, receiver, remote = 1, 2, 3, 4, 5
+	const confined, router, starting, receiver, remote, earlier, later = 1, 2, 3, 4, 5, 6, 7
 	sockets := map[byte]*os.File{
 		confined: plug(t, "veth1", confined, "10.1.0.1", "fd00::1"),
 		router:   plug(t, "veth2", router, "10.2.0.2"),
 		starting: plug(t, "veth3", starting),
 		receiver: plug(t, "veth4", receiver, "10.1.0.4", "fd00::4"),
 		remote:   plug(t, "shoalx1", remote),
+		earlier:  plug(t, "veth6", earlier),
+	}
+	alias := Alias(macOf(earlier), []netip.Addr{netip.MustParseAddr("10.1.0.6")})
+	shell(t, "ip link set veth6 alias '%s'", NextAlias(NextAlias("", alias, true), alias, false))
+	if got := NextAlias(alias, alias, true); got != alias {
+		t.Errorf("a restart of the daemon frees a confined port: %q", got)
 	}
 	f := New(slog.New(slog.DiscardHandler))
 	f.Set(Want{
@@ -121,6 +127,9 @@ func TestOnlyOwnAddressesPass(t *testing.T) {
 		Confined: []netip.Prefix{netip.MustParsePrefix("10.1.0.0/24")},
 	})
 	must(t, f.update())
+	if got := f.Routers(); len(got) != 1 || got[0][5] != earlier {
+		t.Errorf("routers: %v", got)
+	}
 
 	// passes sends a frame, and then one that is not filtered.
 	passes := func(from, mac byte, packet []byte) (passed bool) {
@@ -143,24 +152,26 @@ func TestOnlyOwnAddressesPass(t *testing.T) {
 		packet    []byte
 		want      bool
 	}{
-		"own IPv4":                   {confined, confined, ipv4("10.1.0.1"), true},
-		"own IPv6":                   {confined, confined, ipv6("fd00::1"), true},
-		"own ARP":                    {confined, confined, arp("10.1.0.1"), true},
-		"an ARP probe":               {confined, confined, arp("0.0.0.0"), true},
-		"own advertisement":          {confined, confined, advertisement("fd00::1"), true},
-		"an unused IPv4 address":     {confined, confined, ipv4("10.1.0.9"), false},
-		"an unused IPv6 address":     {confined, confined, ipv6("fd00::9"), false},
-		"ARP for a task":             {confined, confined, arp("10.1.0.4"), false},
-		"advertisement for a task":   {confined, confined, advertisement("fd00::4"), false},
-		"a task's MAC address":       {confined, remote, ipv4("10.1.0.1"), false},
-		"a VLAN tag":                 {confined, confined, tagged(ipv4("10.1.0.1")), false},
-		"routed for another network": {router, router, ipv4("198.51.100.7"), true},
-		"a floating address":         {router, router, arp("10.2.0.200"), true},
-		"routed for a task":          {router, router, ipv4("10.1.0.1"), false},
-		"starting":                   {starting, starting, ipv4("10.1.0.3"), true},
-		"starting as a local task":   {starting, starting, ipv6("fd00::1"), false},
-		"starting as a remote task":  {starting, starting, ipv4("10.1.0.5"), false},
-		"starting with two tags":     {starting, starting, tagged(tagged(ipv4("10.1.0.5"))), false},
+		"own IPv4":                     {confined, confined, ipv4("10.1.0.1"), true},
+		"own IPv6":                     {confined, confined, ipv6("fd00::1"), true},
+		"own ARP":                      {confined, confined, arp("10.1.0.1"), true},
+		"an ARP probe":                 {confined, confined, arp("0.0.0.0"), true},
+		"own advertisement":            {confined, confined, advertisement("fd00::1"), true},
+		"an unused IPv4 address":       {confined, confined, ipv4("10.1.0.9"), false},
+		"an unused IPv6 address":       {confined, confined, ipv6("fd00::9"), false},
+		"ARP for a task":               {confined, confined, arp("10.1.0.4"), false},
+		"advertisement for a task":     {confined, confined, advertisement("fd00::4"), false},
+		"a task's MAC address":         {confined, remote, ipv4("10.1.0.1"), false},
+		"a VLAN tag":                   {confined, confined, tagged(ipv4("10.1.0.1")), false},
+		"routed for another network":   {router, router, ipv4("198.51.100.7"), true},
+		"a floating address":           {router, router, arp("10.2.0.200"), true},
+		"routed for a task":            {router, router, ipv4("10.1.0.1"), false},
+		"an earlier router":            {earlier, earlier, ipv4("198.51.100.7"), true},
+		"an earlier router for a task": {earlier, earlier, ipv4("10.1.0.1"), false},
+		"starting":                     {starting, starting, ipv4("10.1.0.3"), true},
+		"starting as a local task":     {starting, starting, ipv6("fd00::1"), false},
+		"starting as a remote task":    {starting, starting, ipv4("10.1.0.5"), false},
+		"starting with two tags":       {starting, starting, tagged(tagged(ipv4("10.1.0.5"))), false},
 	} {
 		if got := passes(c.from, c.mac, c.packet); got != c.want {
 			t.Errorf("%s: passed: %t, want %t", name, got, c.want)
@@ -175,8 +186,12 @@ func TestOnlyOwnAddressesPass(t *testing.T) {
 		}
 	}
 	must(t, f.release())
-	if !passes(starting, starting, ipv4("10.1.0.5")) || passes(confined, confined, ipv4("10.1.0.5")) {
-		t.Error("a stopped daemon must leave the confinement, and no owners of addresses")
+	sockets[later] = plug(t, "veth7", later)
+	if passes(router, router, ipv4("10.1.0.5")) || passes(starting, starting, ipv4("10.1.0.5")) || passes(confined, confined, ipv4("10.1.0.9")) {
+		t.Error("a stopped daemon must leave its containers filtered")
+	}
+	if !passes(later, later, ipv4("10.1.0.5")) || !passes(confined, confined, ipv4("10.1.0.1")) {
+		t.Error("a stopped daemon must not keep a container from its own address")
 	}
 	must(t, Purge())
 	shell(t, `test -z "$(nft list tables)"`)

@@ -37,7 +37,10 @@ func chain() *nftables.Chain {
 }
 
 func sets() []*nftables.Set {
-	all := []*nftables.Set{{Table: table(), Name: setConfined, KeyType: nftables.TypeIFIndex, KeyByteOrder: binaryutil.NativeEndian}}
+	var all []*nftables.Set
+	for _, name := range []string{setConfined, setPresent} {
+		all = append(all, &nftables.Set{Table: table(), Name: name, KeyType: nftables.TypeIFIndex, KeyByteOrder: binaryutil.NativeEndian})
+	}
 	for _, kind := range []nftables.SetDatatype{nftables.TypeEtherAddr, nftables.TypeIPAddr, nftables.TypeIP6Addr} {
 		pair := nftables.MustConcatSetType(nftables.TypeIFIndex, kind)
 		all = append(all,
@@ -140,6 +143,17 @@ func queueTable(conn *nftables.Conn) (err error) {
 		conn.AddRule(&nftables.Rule{Table: table(), Chain: sources, Exprs: exprs})
 	}
 	return err
+}
+
+// exemptNewPorts limits the rules to the ports in setPresent, until the table is replaced.
+func exemptNewPorts() error {
+	var conn nftables.Conn
+	isNew := &expr.Lookup{SourceRegister: firstRegister, SetName: setPresent, Invert: true}
+	conn.InsertRule(&nftables.Rule{Table: table(), Chain: chain(), Exprs: append(loadPort(), isNew, &expr.Verdict{Kind: expr.VerdictAccept})})
+	if err := conn.Flush(); err != nil {
+		return fmt.Errorf("nftables: change table %s: %w", TableName, err)
+	}
+	return nil
 }
 
 func queueRemoval(conn *nftables.Conn) {

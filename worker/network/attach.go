@@ -26,6 +26,7 @@ func (n *Network) Attach(ctx context.Context, t assignment.Task) (engine.Attachm
 	ctx, cancel := context.WithTimeout(ctx, attachTime)
 	defer cancel()
 	began := time.Now()
+	n.forgetRouter(t)
 	k, err := n.await(ctx, func(k assignment.Known) string { return missing(t, k, n.cfg.NodeID) })
 	if err != nil {
 		return engine.Attachment{}, err

@@ -104,7 +104,10 @@ func (n *Network) inSandbox(k assignment.Known, c *engine.Container, f func(*san
 	for _, cn := range k.Networks {
 		if own := addrsOn(cn, addrs); len(own) > 0 && own[0].Is4() {
 			mac := overlay.EndpointMAC(own[0])
-			err = errors.Join(err, s.SetLink(own[0], n.spec(cn, k).MTU, mac[:]), s.SetHostAlias(own[0], source.Alias(mac[:], own)))
+			alias := func(old string) string {
+				return source.NextAlias(old, source.Alias(mac[:], own), n.isEarlierRouter(own))
+			}
+			err = errors.Join(err, s.SetLink(own[0], n.spec(cn, k).MTU, mac[:]), s.SetHostAlias(own[0], alias))
 		}
 	}
 	if err = errors.Join(err, f(s)); err != nil && s.Exited() {
@@ -128,6 +131,7 @@ func addrsOn(cn assignment.Network, addrs []netip.Addr) (on []netip.Addr) {
 func (n *Network) SetTasks(tasks []assignment.Task) {
 	n.setOptions(&n.taskOptions, optionsOf(tasks))
 	n.setLocals(tasks)
+	n.noteRouters(tasks)
 	for _, t := range tasks {
 		if t.Status.State.Terminal() { // the executor does not report a task that the managers have given up
 			n.SetTaskState(t.ID, t.Status.State)

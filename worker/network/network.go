@@ -107,6 +107,8 @@ type Network struct {
 
 	locals map[string]bool // see setLocals
 
+	earlierRouters map[netip.Addr]bool // see noteRouters
+
 	released map[netip.Addr]time.Time // mesh addresses of tasks that have ended, and when
 
 	active  map[string]bool                // tasks of this node that have not ended
