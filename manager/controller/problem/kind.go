@@ -60,6 +60,7 @@ func clusterKinds() []kind {
 		{name: notify.RouteFailing, find: refusedRoutes, severity: warning, state: "route refused", check: "routes"},
 		{name: notify.RouteDegraded, find: degradedRoutes, severity: warning, state: "more errors", check: "routes"},
 		{name: notify.PortExposed, find: exposedDatabases, severity: warning, state: "public database", check: "services"},
+		{name: notify.PortExposed, find: unenforcedPolicies, severity: warning, state: "policy not enforced", check: "services"},
 		{name: notify.CertificateExpiring, find: badCertificates, severity: warning, state: "certificate", check: "routes"},
 		{name: notify.CertificateExpiring, find: overdueNodeCertificates, severity: warning, state: "certificate"},
 		{name: notify.TwoWriters, find: secondWriters, severity: critical, state: "two writers", check: "volumes"},

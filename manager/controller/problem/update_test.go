@@ -10,9 +10,11 @@ import (
 
 	"shoal/api"
 	"shoal/api/failure"
+	"shoal/api/netpolicy"
 	"shoal/api/notify"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
+	"shoal/core/assignment"
 	"shoal/core/publicport"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -45,6 +47,23 @@ func updateScenarios() []scenario {
 			c.putWeb(1, func(s *state.Service) {
 				publishDatabase(s)
 				s.Spec.Labels[publicport.Label] = "5432"
+			})
+		},
+	}, {
+		name: "unfiltered node", kind: notify.PortExposed, check: "services", audience: "shop", needsLevel4: true, delay: time.Minute,
+		raise: func(c *cluster) {
+			c.Put(statetest.Node("n1", func(n *state.Node) {
+				n.Description.Engine.Labels = map[string]string{assignment.UnfilteredLabel: "true"}
+			}))
+			c.Put(webTask("t1", 1, func(t *state.Task) { t.Networks = []state.TaskNetwork{{NetworkID: "back"}} }))
+			c.putWeb(1, func(s *state.Service) {
+				s.Spec.TaskTemplate.Networks = []swarm.NetworkAttachmentConfig{{Target: "back"}}
+				s.NetworkPolicy = &netpolicy.Policy{Ingress: netpolicy.Rules{Restricted: true}}
+			})
+		},
+		repair: func(c *cluster) { // without a policy, it does not matter
+			c.putWeb(1, func(s *state.Service) {
+				s.Spec.TaskTemplate.Networks = []swarm.NetworkAttachmentConfig{{Target: "back"}}
 			})
 		},
 	}, {
