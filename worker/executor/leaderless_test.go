@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -152,6 +153,12 @@ func TestRestartBlocker(t *testing.T) {
 	leased.Leased = true
 	external := on(volumespec.Docker)
 	external.Location.External = true
+	onLAN := func(address string) func(*assignment.Task) {
+		return func(a *assignment.Task) {
+			lan := &assignment.LocalNetwork{ConfigFrom: "config"}
+			a.Networks = []assignment.TaskNetwork{{Local: lan, Addrs: []netip.Prefix{netip.MustParsePrefix(address)}}}
+		}
+	}
 	const shared = "another node may be writing"
 	for name, c := range map[string]struct {
 		change func(*assignment.Task)
@@ -160,6 +167,8 @@ func TestRestartBlocker(t *testing.T) {
 		"local volume":     {mounted(data, on(volumespec.Docker)), ""},
 		"anonymous volume": {mounted(mount.Mount{Type: mount.TypeVolume}), ""},
 		"read-only share":  {mounted(mount.Mount{Type: mount.TypeVolume, Source: "data", ReadOnly: true}, on(volumespec.NFS)), ""},
+		"node's own range": {onLAN("192.0.2.64/24"), ""},
+		"static address":   {onLAN("192.0.2.64/32"), "its address"},
 		"lease":            {mounted(data, leased), "failover"},
 		"share":            {mounted(data, on(volumespec.Shared)), shared},
 		"plugin":           {mounted(data, on(volumespec.Plugin)), shared},

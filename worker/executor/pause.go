@@ -60,7 +60,7 @@ func (e *Executor) buildPause(ctx context.Context, o order, spec engine.Spec) (e
 	if err := e.providePauseImage(ctx); err != nil {
 		return spec, fmt.Errorf("create image %s: %w", engine.PauseImage, err)
 	}
-	attachment, err := e.attach(ctx, o.owner)
+	attachment, err := e.attach(ctx, o.owner, o.isRestart)
 	return attached(spec, attachment), err
 }
 

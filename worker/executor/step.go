@@ -234,7 +234,7 @@ func (e *Executor) build(ctx context.Context, o order) (engine.Spec, error) {
 		return spec, err
 	}
 	if o.ownsNetwork() {
-		attachment, err := e.attach(ctx, o.task)
+		attachment, err := e.attach(ctx, o.task, o.isRestart)
 		if err != nil {
 			return spec, err
 		}
@@ -275,7 +275,10 @@ func (e *Executor) prepare(ctx context.Context, o order) (*engine.Container, err
 }
 
 // attach makes the networks of a task ready for it.
-func (e *Executor) attach(ctx context.Context, t assignment.Task) (engine.Attachment, error) {
+func (e *Executor) attach(ctx context.Context, t assignment.Task, isRestart bool) (engine.Attachment, error) {
+	if isRestart {
+		t.Status.State = taskstate.Running // as the managers see it, so that it does not ask them for an address
+	}
 	if len(t.Networks) == 0 {
 		return engine.Attachment{}, nil
 	}
