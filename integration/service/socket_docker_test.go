@@ -172,6 +172,7 @@ func curlIn(t *testing.T, h *lab.Host, service, want string, args ...string) {
 	command := append([]string{"exec", id, "curl", "-sS"}, strings.Fields(strings.Join(args, " "))...)
 	harness.WaitFor(t, fmt.Sprintf("%s in %s on %s", want, service, h.Name), func() (string, bool) {
 		out, err := h.Docker(t.Context(), command...)
-		return fmt.Sprint(out, err), strings.Contains(out, want)
+		out = fmt.Sprint(out, err)
+		return out, strings.Contains(out, want)
 	})
 }
