@@ -33,7 +33,7 @@ func (a affected) addTraffic(ctx context.Context, manager *client.Client) {
 	if networks, err := manager.NetworkList(ctx, network.ListOptions{}); err == nil {
 		a[hasLANNetworks] = namesOf(networks, func(n network.Summary) (string, bool) {
 			isOnLAN := n.Driver == "macvlan" || n.Driver == "ipvlan"
-			return n.Name, isOnLAN && n.Scope == "swarm" && n.ConfigFrom.Network == ""
+			return n.Name, isOnLAN && n.Scope == "swarm"
 		})
 	}
 	if cluster, err := manager.InspectSwarm(ctx); err == nil {
@@ -69,7 +69,9 @@ func publishesDatabase(s api.Service) (name string, is bool) {
 
 func mountsReadOnlySocket(s api.Service) (name string, is bool) {
 	isReadOnlySocket := func(m mount.Mount) bool {
-		return m.ReadOnly && slices.Contains([]string{"docker.sock", "shoal.sock"}, path.Base(m.Source))
+		isSocket := slices.Contains([]string{"docker.sock", "shoal.sock"}, path.Base(m.Source))
+		isDirectory := slices.Contains([]string{"/", "/run", "/var/run", "/run/shoal", "/var/run/shoal"}, path.Clean(m.Source))
+		return m.ReadOnly && (isSocket || isDirectory)
 	}
 	return s.Spec.Name, slices.ContainsFunc(containersOf(s), func(c swarm.ContainerSpec) bool {
 		return c.Labels[assignment.SocketLabel] == "read-only" || slices.ContainsFunc(c.Mounts, isReadOnlySocket)
@@ -85,13 +87,9 @@ func routersUnderPolicy(services []api.Service) []string {
 		}
 	}
 	isUnderPolicy := func(n swarm.NetworkAttachmentConfig) bool { return hasPolicy[n.Target] }
-	canRoute := func(c swarm.ContainerSpec) bool {
-		return slices.ContainsFunc(c.CapabilityAdd, func(name string) bool { return strings.HasSuffix(name, "NET_ADMIN") || name == "ALL" })
-	}
 	return namesOf(services, func(s api.Service) (string, bool) {
-		isPrivileged := s.Spec.Run != nil && s.Spec.Run.Privileged
-		mayRoute := isPrivileged || slices.ContainsFunc(containersOf(s), canRoute)
-		return s.Spec.Name, mayRoute && slices.ContainsFunc(s.Spec.TaskTemplate.Networks, isUnderPolicy)
+		task := assignment.Spec{Task: s.Spec.TaskTemplate, Run: s.Spec.Run}
+		return s.Spec.Name, task.MayRoute() && slices.ContainsFunc(s.Spec.TaskTemplate.Networks, isUnderPolicy)
 	})
 }
 

@@ -75,12 +75,13 @@ func accessFrom120() []note {
 			"the next deploy is refused. Remove the port, or put `127.0.0.1:` or `0.0.0.0:` before it, also in `proxy.port` of `postgres-ha`."},
 		{fromThenOn, hasPrivateNames, "After the next change of its service, a route with a [private name](ingress.md) accepts only private " +
 			"clients. Give it `allow` if others need it."},
-		{beforeUpgrade, hasReadOnlySockets, "With its next task, a mount of `docker.sock:ro` [can only read](security.md), and sees no values of " +
-			"variables. Drop `:ro` for tools such as Portainer, Watchtower and nginx-proxy. Replace `shoal.docker-socket: read-only` with `:ro`."},
-		{beforeUpgrade, hasRoutersUnderPolicy, "On a network with a [policy](networking.md#network-policy), a container can send only from its " +
-			"own address, so a router or VPN there must masquerade. That filter needs `CONFIG_NF_TABLES_BRIDGE` in the kernel."},
-		{beforeUpgrade, hasLANNetworks, "Managers will assign the addresses of macvlan and ipvlan networks, unless they use `--config-from`. " +
-			"Such a network needs a subnet, whose range has room for the tasks of all nodes and one more."},
+		{beforeUpgrade, hasReadOnlySockets, "With its next task, a mount of `docker.sock:ro`, or of its directory, [can only read](security.md), " +
+			"and sees no values of variables. Drop `:ro` for tools such as Portainer, Watchtower and nginx-proxy. Replace " +
+			"`shoal.docker-socket: read-only` with `:ro`."},
+		{beforeUpgrade, hasRoutersUnderPolicy, "With its next task, a container on a network with a [policy](networking.md#network-policy) can " +
+			"send only from its own address, so a router or VPN there must masquerade. That filter needs `CONFIG_NF_TABLES_BRIDGE` in the kernel."},
+		{beforeUpgrade, hasLANNetworks, "Managers will assign the addresses of macvlan and ipvlan networks. Such a network needs a subnet, " +
+			"whose range has room for the tasks of all nodes that share it, and one more."},
 		{beforeUpgrade, hasUnlistedCertificates, "Add `--role admin` to `shoal certificate`, and remove `--irrevocable`. Certificates then work " +
 			"only on managers that have a leader: use SSH for workers."},
 		{beforeFinalizing, hasClearText, "Open 7947/udp between the nodes, because they will [encrypt their traffic](across-networks.md), " +
@@ -93,6 +94,8 @@ func accessFrom120() []note {
 		{fromThenOn, always, "A script that reads values from a plan, a diff or the JSON of a list needs `--show-values` or `inspect`."},
 		{fromThenOn, always, "An Ingress whose [class](reference/manifests.md#ingress-and-httproute) is not known to be public responds with " +
 			"403 after its next deploy. Remove the class, or add `allowlist-source-range`."},
+		{fromThenOn, always, "Docker Hub's image no longer replaces one that was [loaded on a node](builds.md#images-that-you-load-yourself) " +
+			"under the same name, whatever the pull policy. To use Docker Hub's, run `docker pull` on that node."},
 		{fromThenOn, always, "A build from a remote context is sent only your logins for Docker Hub and for the registry of its image. For " +
 			"a base image elsewhere, run `shoal registry login`."},
 	}
