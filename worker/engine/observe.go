@@ -42,12 +42,7 @@ func observe(got container.InspectResponse) (*Container, error) {
 	}
 	for _, m := range got.Mounts {
 		c.HasStorage = c.HasStorage || m.RW && sourceOf(m) != ""
-		if m.Type == mount.TypeBind && strings.HasSuffix(m.Source, ".sock") {
-			if c.Sockets == nil {
-				c.Sockets = map[string]string{}
-			}
-			c.Sockets[m.Destination] = m.Source
-		}
+		c.NoteSocket(m.Type, m.Source, m.Destination)
 	}
 	return c, nil
 }
@@ -154,3 +149,14 @@ func boundPorts(m nat.PortMap) []swarm.PortConfig {
 }
 
 func isIPv4(b nat.PortBinding) bool { return !strings.Contains(b.HostIP, ":") }
+
+// NoteSocket adds a mount to Sockets if it belongs there.
+func (c *Container) NoteSocket(kind mount.Type, source, target string) {
+	if kind != mount.TypeBind || !strings.HasSuffix(source, ".sock") {
+		return
+	}
+	if c.Sockets == nil {
+		c.Sockets = map[string]string{}
+	}
+	c.Sockets[target] = source
+}

@@ -29,6 +29,7 @@ type harness struct {
 	net      Network // nil: none
 	values   Values  // nil: none
 	files    Files   // nil: none
+	sockets  Sockets // nil: none
 	fetch    func(ctx context.Context, imageID string) (io.ReadCloser, error)
 	dial     func(context.Context, assignment.Task, netip.AddrPort) error // nil: ports are not checked
 	saveLog  func(ctx context.Context, containerID string) error          // nil: logs are not saved
@@ -68,7 +69,7 @@ func (h *harness) boot() {
 	x, err := New(Config{
 		Engine: h.fake, NodeID: testNode, ClusterID: testCluster, Network: h.net, Values: h.values, Files: h.files, Fetch: h.fetch, Report: h.report,
 		Backlog: func(int) (int, error) { return 0, nil },
-		Log:     discard(), DialMesh: h.dial, SaveLog: h.saveLog,
+		Log:     discard(), DialMesh: h.dial, SaveLog: h.saveLog, Sockets: h.sockets,
 		SendRequest: func(context.Context, netip.Addr, assignment.RouteRequest) (assignment.Response, string) {
 			return assignment.Response(h.response.Load()), ""
 		},

@@ -125,6 +125,11 @@ func (e *Executor) takeListing(ctx context.Context, l *listing, touched map[stri
 		for id := range e.tasks {
 			touched[id] = true
 		}
+		for m := range e.members { // a restarted engine has a new socket, which no mount in a container covers
+			if m.container != nil && len(m.container.Sockets) > 0 {
+				m.stale = true
+			}
+		}
 	}
 	e.match(l.containers, touched)
 	if e.complete {

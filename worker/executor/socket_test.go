@@ -3,10 +3,16 @@ package executor
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
+
+	"shoal/core/taskstate"
+	"shoal/worker/engine/enginetest"
 )
 
 // socketInRun has the Docker socket in /run.
@@ -50,4 +56,39 @@ func TestSocketsInReadOnlyDirectories(t *testing.T) {
 			t.Errorf("%s: got %q, %v; want %s", name, got, err, c.want)
 		}
 	}
+}
+
+// countedSockets covers one socket in each directory, and counts how often that is renewed.
+type countedSockets struct{ reconnects atomic.Int32 }
+
+func (*countedSockets) Substitute(string, bool) (string, error) { return "", nil }
+
+func (*countedSockets) Covers(m mount.Mount) ([]mount.Mount, error) {
+	return []mount.Mount{{Type: mount.TypeBind, Source: "/read-only.sock", Target: m.Target + "/docker.sock", ReadOnly: true}}, nil
+}
+
+func (s *countedSockets) Reconnect(int, string, string) error {
+	s.reconnects.Add(1)
+	return nil
+}
+
+// With live-restore, a container outlasts its engine, whose new socket then shows in a mounted directory.
+func TestTheSocketOfARestartedEngineIsCoveredAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sockets := &countedSockets{}
+		h := &harness{t: t, fake: enginetest.NewFake("probe"), sockets: sockets, seen: map[string][]taskstate.Status{}}
+		h.boot()
+		t.Cleanup(h.halt)
+		task := aTask("t1", taskstate.Running)
+		task.Spec.Task.ContainerSpec.Mounts = []mount.Mount{{Type: mount.TypeBind, Source: "/run", Target: "/run", ReadOnly: true}}
+		h.x.Set(set(task), true)
+		h.after(time.Minute)
+		before := sockets.reconnects.Load()
+		h.fake.RestartLive()
+		h.after(5 * time.Second)
+		h.want("t1", taskstate.Running, "")
+		if sockets.reconnects.Load() == before {
+			t.Error("the socket was not covered again")
+		}
+	})
 }

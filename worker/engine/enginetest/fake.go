@@ -158,6 +158,14 @@ func (f *Fake) Down(down bool) {
 	}
 }
 
+// RestartLive ends the connections to the engine and keeps its containers, as a restart with live-restore does.
+func (f *Fake) RestartLive() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	close(f.gone)
+	f.gone = make(chan struct{})
+}
+
 // Kill ends a container from outside.
 func (f *Fake) Kill(id string, code int, oom bool) {
 	f.mu.Lock()

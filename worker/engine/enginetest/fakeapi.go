@@ -97,7 +97,12 @@ func (f *Fake) create(s engine.Spec) (*fakeContainer, error) {
 		return nil, fmt.Errorf("the container name %q is already in use by container %q: %w", s.Name, c.ID, errdefs.ErrConflict)
 	}
 	c := &fakeContainer{spec: s}
-	c.MemoryLimited = s.HostConfig != nil && s.HostConfig.Memory > 0
+	if host := s.HostConfig; host != nil {
+		c.MemoryLimited = host.Memory > 0
+		for _, m := range host.Mounts {
+			c.NoteSocket(m.Type, m.Source, m.Target)
+		}
+	}
 	c.Summary = engine.Summary{ID: randomHex(), Name: s.Name, Labels: s.Labelled().Config.Labels, State: engine.Created}
 	f.containers[c.ID] = c
 	return c, nil
