@@ -62,6 +62,28 @@ func TestARestoreInPlaceKeepsRotatedSecrets(t *testing.T) {
 	}
 }
 
+func TestOneRollbackUndoesAllSecretsThatARestoreHasKept(t *testing.T) {
+	t.Parallel()
+	c := form(t, 1, 0)
+	admin := c.machines[0].admin(t)
+	setBoth := func(verb, value string) {
+		admin.must("secret " + verb + " user " + admin.save("user", value))
+		admin.must("secret " + verb + " password " + admin.save("password", value))
+	}
+	const secrets = "service inspect --format {{range.Spec.TaskTemplate.ContainerSpec.Secrets}}{{.SecretID}},{{end}} app"
+	setBoth("create", "first")
+	admin.must("service create -d --no-resolve-image --replicas 0 --name app --secret user --secret password web:1")
+	first := admin.must(secrets)
+	file, keyFile := c.backup(c.machines[0])
+	setBoth("set", "second")
+	second := admin.must(secrets)
+
+	admin.must("restore --key-file " + keyFile + " " + file)
+	admin.must(secrets, second)
+	admin.must("service rollback -d app")
+	admin.must(secrets, first)
+}
+
 func TestARestoreInPlaceKeepsNodesAndRegistryLogins(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)

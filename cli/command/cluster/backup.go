@@ -250,5 +250,6 @@ func accessAfterRestore(ctx context.Context, manager *client.Client) string {
 		return "Tokens, certificates and logins are suspended, because this node may not know all revocations. The join tokens are new.\n" +
 			"Repeat the revocations and rotations since the backup, then run 'shoal token confirm'."
 	}
-	return "This manager has kept its credentials, registry logins, nodes and rotated secrets, so what was revoked stays revoked."
+	return "This manager has kept its credentials, registry logins, nodes and rotated secrets, so what was revoked stays revoked.\n" +
+		"To give a service the backup's value of such a secret, run 'shoal service rollback SERVICE'."
 }

@@ -48,7 +48,7 @@ func PlanValueSet(k query.ValueKind, v *state.View, ref, newID string, data []by
 	}
 	set.Rolled, set.Kept = []string{}, []string{}
 	for _, s := range UsersOfOlder(k, v, old.Spec.Name, set.ID) {
-		revised, follows, err := PlanValueRoll(k, draft.View(), s, old.Spec.Name, set.ID)
+		revised, follows, err := PlanValueRoll(k, draft.View(), s, map[string]string{old.Spec.Name: set.ID})
 		if err == nil {
 			err = draft.Add(revised)
 		}
@@ -68,18 +68,24 @@ func PlanValueSet(k query.ValueKind, v *state.View, ref, newID string, data []by
 	return changes, set, nil
 }
 
-// PlanValueRoll gives a service the version id of a name, if it follows that name.
-func PlanValueRoll(k query.ValueKind, v *state.View, s *state.Service, name, id string) (_ []state.Change, follows bool, _ error) {
+// PlanValueRoll gives a service the versions of the names that it follows, in one revision. ids has them by name.
+func PlanValueRoll(k query.ValueKind, v *state.View, s *state.Service, ids map[string]string) (_ []state.Change, follows bool, _ error) {
 	next := Proposal{Service: *s, Run: v.RunOf(s), Now: time.Now().UTC(), keepsSkipped: true}
 	next.UpdateStatus = nil
+	var rolled []string
+	for _, name := range slices.Sorted(maps.Keys(ids)) {
+		if roll(k, v, &next.Spec, name, ids[name]) {
+			rolled = append(rolled, name)
+		}
+	}
 	// A job without a schedule has already run with its version.
 	oneOff := query.IsJob(s.Spec.Mode) && !v.JobPolicy(s).Scheduled()
-	if oneOff || !roll(k, v, &next.Spec, name, id) {
+	if oneOff || len(rolled) == 0 {
 		return nil, false, nil
 	}
 	changes, err := next.Accept(v, s)
 	if err != nil {
-		return nil, false, fmt.Errorf("update service %s, which uses %s %s: %w", s.Spec.Name, k, name, err)
+		return nil, false, fmt.Errorf("update service %s, which uses %s %s: %w", s.Spec.Name, k, strings.Join(rolled, ", "), err)
 	}
 	return changes, true, nil
 }

@@ -2,6 +2,7 @@ package lineage
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -67,19 +68,26 @@ func isSetWithoutRecord(known *state.View, s, old *state.Secret) bool {
 // UpdateSecretUsers gives the versions from PlanKeptSecrets to the services of a draft. A service that was rolled back
 // to its version keeps it. The error names the services that admission has refused; the others are updated.
 func UpdateSecretUsers(draft *state.Draft, known *state.View, kept []state.Change, now time.Time) (refused error) {
+	wanted := map[string]map[string]string{} // for each service, the IDs of secrets by name
 	for _, change := range kept {
 		secret := query.SecretValue.Get(draft.View(), change.Key())
 		for _, s := range control.UsersOfOlder(query.SecretValue, draft.View(), secret.Spec.Name, secret.ID) {
 			if staysOnItsVersion(known, s, secret.Spec.Name) {
 				continue
 			}
-			v := draft.View()
-			changes, _, err := control.PlanValueRoll(query.SecretValue, v, v.Service(s.ID), secret.Spec.Name, secret.ID)
-			if err == nil {
-				err = draft.Add(state.Stamp(v, changes, v.Index()+1, now))
+			if wanted[s.ID] == nil {
+				wanted[s.ID] = map[string]string{}
 			}
-			refused = errors.Join(refused, err)
+			wanted[s.ID][secret.Spec.Name] = secret.ID
 		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(wanted)) {
+		v := draft.View()
+		changes, _, err := control.PlanValueRoll(query.SecretValue, v, v.Service(id), wanted[id])
+		if err == nil {
+			err = draft.Add(state.Stamp(v, changes, v.Index()+1, now))
+		}
+		refused = errors.Join(refused, err)
 	}
 	return refused
 }
