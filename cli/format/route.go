@@ -36,8 +36,8 @@ func RouteRows(routes []ingress.RouteStatus) []RouteRow {
 			URL: r.URL, Host: r.Host, Match: conditions.String(), Service: r.Service, Target: r.Target(), Ready: strconv.Itoa(r.Ready),
 			Certificate: r.Certificate, Rate: fmt.Sprintf("%.1f", r.Rate),
 		}
-		if r.HasDefaultPrivateAccess() {
-			rows[i].Match = strings.TrimSpace(rows[i].Match + " (private clients)")
+		if len(r.Allow) > 0 {
+			rows[i].Match = strings.TrimSpace(rows[i].Match + " (" + describeClients(r.Route) + ")")
 		}
 		if r.Maintenance {
 			rows[i].Target += " (maintenance)"
@@ -47,6 +47,17 @@ func RouteRows(routes []ingress.RouteStatus) []RouteRow {
 		}
 	}
 	return rows
+}
+
+// describeClients leaves a long allow list to "shoal status".
+func describeClients(r ingress.Route) string {
+	switch {
+	case r.HasDefaultPrivateAccess():
+		return "private clients"
+	case len(r.Allow) == 1:
+		return "clients in " + r.Allow[0].String()
+	}
+	return fmt.Sprintf("clients in %d subnets", len(r.Allow))
 }
 
 // SharedOptionsRow is a row of `route options ls`.

@@ -26,6 +26,8 @@ func Host(status ingress.Status, host string) api.Why {
 			facts = append(facts, fmt.Sprintf("%s leads to %s; ready tasks: %d; certificate: %s", r.URL, r.Target(), r.Ready, r.Certificate))
 			if r.HasDefaultPrivateAccess() {
 				facts = append(facts, r.URL+` responds to public addresses with 403; to accept them, set allow to 0.0.0.0/0 and ::/0`)
+			} else if len(r.Allow) > 0 {
+				facts = append(facts, fmt.Sprintf("%s responds with 403 to clients outside %v", r.URL, r.Allow))
 			}
 		}
 	}

@@ -2,6 +2,8 @@ package explain
 
 import (
 	"net/http"
+	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,5 +31,13 @@ func TestHostSaysWhoGets403FromAPrivateName(t *testing.T) {
 		if got := strings.Contains(strings.Join(why.Evidence, "\n"), "responds to public addresses with 403"); got != isSaid || why.State != "serving" {
 			t.Errorf("%s is %s: %q", host, why.State, why.Evidence)
 		}
+	}
+}
+
+func TestHostShowsAnAllowList(t *testing.T) {
+	route := ingress.Route{Host: "a.test", Port: 80, Allow: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}
+	why := Host(ingress.Status{Routes: []ingress.RouteStatus{{Route: route, URL: "https://a.test"}}}, route.Host)
+	if !slices.Contains(why.Evidence, "https://a.test responds with 403 to clients outside [192.0.2.0/24]") {
+		t.Errorf("got %q", why.Evidence)
 	}
 }
