@@ -173,12 +173,12 @@ func newestFirst(copies []*state.PersistentVolume) []*state.PersistentVolume {
 
 // explainUnreported explains the wait after a restore. ref is "" for a volume without data.
 func explainUnreported(v *state.View, ref string, why *finding) {
-	why.fix("start " + binding.AwaitedText(v) + ", which may have newer data")
-	for n := range v.AwaitedNodes() {
-		if binding.Down(n) {
-			why.fix("shoal node rm " + n.ID + " # only if node " + n.Description.Hostname + " is lost for good and powered off")
-			break
-		}
+	awaited := slices.Collect(v.AwaitedNodes())
+	if i := slices.IndexFunc(awaited, binding.Down); i >= 0 {
+		why.fix("start " + binding.AwaitedText(v) + ", which may have newer data")
+		why.fix("shoal node rm " + awaited[i].ID + " # only if node " + awaited[i].Description.Hostname + " is lost for good and powered off")
+	} else {
+		why.fix("wait for the report of " + binding.AwaitedText(v) + ", which may have newer data")
 	}
 	if ref != "" {
 		why.fix("shoal volume rebind " + ref + " --keep # use this copy without waiting; only if those nodes are powered off")

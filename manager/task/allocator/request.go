@@ -70,7 +70,7 @@ func (c chooser) complete(have []netip.Prefix, families [][]space) ([]netip.Pref
 		a, ok := c.choose(family)
 		if !ok {
 			return nil, apierr.Precondition("network %s has no free %s address on this node: its range is in use by tasks on this or other nodes; "+
-				"create the config-only network %s with a larger or separate --ip-range",
+				"create the config-only network %s with a larger or separate --ip-range, or update with the order stop-first",
 				c.network.Spec.Name, familyName(family[0].first), c.network.Spec.ConfigFrom.Network)
 		}
 		addrs = append(addrs, a)
