@@ -52,6 +52,11 @@ func (m *Manager) CheckNotLoaded(ctx context.Context, name string, lookUp func(r
 		name, m.View().Hostname(nodeID)))
 }
 
+// OutdatedServices returns those of a stack that run an earlier image than the one that was last loaded under a name.
+func (m *Manager) OutdatedServices(ctx context.Context, stack, name string) []string {
+	return m.loaded.Outdated(ctx, stack, name)
+}
+
 // serveLoadedImage tells a node whether to copy an image or to pull it.
 func (m *Manager) serveLoadedImage(_ http.ResponseWriter, r *http.Request) (loaded assignment.LoadedImage, err error) {
 	var q assignment.LoadedImageQuery

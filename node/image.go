@@ -66,7 +66,11 @@ func (n *Node) inspectDistribution(w http.ResponseWriter, r *http.Request) {
 	isValid := imagespec.RegistryOf(name) != ""
 	if isValid && r.URL.Query().Has("resolve") {
 		q := resolver.Query{Image: name, Auth: auth, Running: r.URL.Query()["running"]}
-		wire.WriteJSON(w, n.resolver.ResolveForStack(r.Context(), mgr.View(), stack, q))
+		found := n.resolver.ResolveForStack(r.Context(), mgr.View(), stack, q)
+		if found.Failure != nil {
+			found.Outdated = mgr.OutdatedServices(r.Context(), stack, name)
+		}
+		wire.WriteJSON(w, found)
 		return
 	}
 	deploysWithLogin := stack != "" && auth != "" // Docker's clients name no stack, and get the engine's own response

@@ -15,6 +15,8 @@ type Resolution struct {
 	Equivalent []string `json:",omitempty"`
 	// Databases are the services of the stack that run a database with this tag.
 	Databases []string `json:",omitempty"`
+	// Outdated are the services of the stack that run an earlier image that was loaded under this name.
+	Outdated []string `json:",omitempty"`
 	// Unsupported names, for the services of the stack that have one, a node of their tasks whose platform the image lacks.
 	Unsupported map[string]string `json:",omitempty"`
 	Failure     *Failure          `json:",omitempty"`

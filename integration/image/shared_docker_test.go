@@ -3,6 +3,8 @@
 package image
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -32,7 +34,7 @@ func transferFrom(t *testing.T, s *harness.Site, h *lab.Host) {
 	s.Converged(t, h, name, len(s.Hosts()))
 }
 
-// loadedByHand has a worker run two versions of an image that only the manager's engine has. Before that, only another
+// loadedByHand has a worker run three versions of an image that only the manager's engine has. Before that, only another
 // worker has it, which is not enough while Docker Hub does not respond.
 func loadedByHand(t *testing.T, s *harness.Site) {
 	manager, worker := s.Host(1), s.Host(2)
@@ -46,19 +48,21 @@ func loadedByHand(t *testing.T, s *harness.Site) {
 	harness.Shoal(t, manager, strings.Fields("service create -d --name refused"+onWorker)...)
 	harness.AwaitOutput(t, manager, "service ps --no-trunc refused", "was loaded on worker "+s.Host(3).Name)
 	harness.Shoal(t, manager, "service", "rm", "refused")
-	for _, step := range [][2]string{
-		{"first", "service create --name loaded --update-monitor 100ms --pull always" + onWorker},
-		{"second", "service update --force loaded"},
-	} {
+	file := filepath.Join(t.TempDir(), "compose.yaml")
+	harness.Must(t, os.WriteFile(file, []byte("services: {app: {image: by-hand, pull_policy: always, deploy: "+
+		"{update_config: {monitor: 100ms}, placement: {constraints: [node.hostname=="+worker.Name+"]}}}}"), 0o600))
+	deploy := "deploy -c " + file + " loaded"
+	for _, step := range [][2]string{{"first", deploy}, {"second", "service update --force loaded_app"}, {"third", deploy}} {
 		version, command := step[0], step[1]
 		build(manager, version)
 		harness.Shoal(t, manager, strings.Fields(command)...)
-		id := s.Converged(t, manager, "loaded", 1)[0].Status.ContainerStatus.ContainerID
+		id := s.Converged(t, manager, "loaded_app", 1)[0].Status.ContainerStatus.ContainerID
 		if got := harness.Docker(t, manager, "inspect", "-f", "{{.Config.Labels.version}}", id); got != version {
 			t.Errorf("the worker runs the %s version, want the %s", got, version)
 		}
 	}
-	harness.Shoal(t, manager, "service", "rm", "loaded")
+	harness.Contains(t, harness.Shoal(t, manager, strings.Fields(deploy)...), "no changes")
+	harness.Shoal(t, manager, "stack", "rm", "loaded")
 }
 
 // lastCopy drains the only node that has a built image, and follows the advice of the warning.

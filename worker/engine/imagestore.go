@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/containerd/errdefs"
 	"github.com/opencontainers/go-digest"
@@ -22,7 +21,7 @@ const maxManifests = 64
 // Alias returns the name under which LoadAs keeps an image that has a different
 // ID on this engine.
 func Alias(id string) string {
-	return pin.CopyRepository + ":" + strings.TrimPrefix(id, "sha256:")
+	return pin.CopyTag(id)
 }
 
 // LoadAs loads an archive that must contain the image with this ID. Afterwards

@@ -38,7 +38,7 @@ func (t *tag) pin(s *stackspec.Service, options Images) (warning string, _ error
 		return "", nil
 	}
 	if t.found.Failure != nil {
-		return t.withoutDigest(s, own)
+		return t.withoutDigest(s, own, options.Pull)
 	}
 	return "", pin.Image(&s.TaskTemplate, func(string) (registry.DistributionInspect, error) { return t.found.DistributionInspect, nil })
 }
@@ -60,6 +60,19 @@ func sharesData(a, b swarm.ServiceSpec) bool {
 	})
 }
 
+// restartIfOutdated replaces the tasks of a service if a new image was loaded under its name, as a moved tag would.
+func (t *tag) restartIfOutdated(s *stackspec.Service, own *swarm.ServiceSpec, pull bool) (warning string) {
+	if !slices.Contains(t.found.Outdated, s.Name) {
+		return ""
+	}
+	if slices.Contains(t.found.Databases, s.Name) && !pull {
+		return fmt.Sprintf("service %s is a database and keeps running, although a new image %s was loaded; to restart it with that, pass --pull",
+			s.Name, t.image)
+	}
+	s.TaskTemplate.ForceUpdate = own.TaskTemplate.ForceUpdate + 1
+	return ""
+}
+
 // describeHold returns "" if a database misses nothing by keeping its digest.
 func (t *tag) describeHold(service, digest string) string {
 	kept := "service " + service + " is a database and keeps its image"
@@ -73,7 +86,7 @@ func (t *tag) describeHold(service, digest string) string {
 }
 
 // withoutDigest handles a failed lookup. The nodes resolve the tag only if nothing says that it has moved or may have.
-func (t *tag) withoutDigest(s *stackspec.Service, own *swarm.ServiceSpec) (warning string, _ error) {
+func (t *tag) withoutDigest(s *stackspec.Service, own *swarm.ServiceSpec, pull bool) (warning string, _ error) {
 	failure := t.found.Failure
 	runsDigest := own != nil && digestOf(*own) != ""
 	isInRegistry := t.found.Descriptor.Digest != "" && !t.hasDigest()
@@ -92,7 +105,7 @@ func (t *tag) withoutDigest(s *stackspec.Service, own *swarm.ServiceSpec) (warni
 	}
 	if own != nil { // no registry has ever had it
 		keepImage(s, own)
-		return "", nil
+		return t.restartIfOutdated(s, own, pull), nil
 	}
 	setImage(s, t.image)
 	warning = pin.Warning(t.image)

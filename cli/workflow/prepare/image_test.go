@@ -136,3 +136,32 @@ func TestResolve(t *testing.T) {
 		}
 	}
 }
+
+func TestANewLoadedImageReplacesTasks(t *testing.T) {
+	const all = "a=app:1 current=app:1 db=app:1"
+	found := imagespec.Resolution{Outdated: []string{"a", "db"}, Databases: []string{"db"}, Failure: &imagespec.Failure{Message: "it was loaded"}}
+	for name, c := range map[string]struct {
+		options    Images
+		want, says string
+	}{
+		"default": {Images{When: "always"}, "4 0 0 ", "service db is a database and keeps running"},
+		"pull":    {Images{When: "always", Pull: true}, "4 0 1 ", ""},
+		"changed": {Images{When: "changed"}, "0 0 0 ", ""},
+	} {
+		var spec stackspec.Spec
+		for _, s := range services(all) {
+			spec.Services = append(spec.Services, stackspec.Service{ServiceSpec: s})
+		}
+		c.options.Running = services(all)
+		c.options.Running[0].TaskTemplate.ForceUpdate = 3
+		warnings, err := c.options.Resolve(t.Context(), managerWith(t, found, new(atomic.Int32)), "shop", &spec)
+		var got strings.Builder
+		for _, s := range spec.Services {
+			fmt.Fprint(&got, s.TaskTemplate.ForceUpdate, " ")
+		}
+		said := strings.Join(warnings, "")
+		if err != nil || got.String() != c.want || !strings.Contains(said, c.says) || (said == "") != (c.says == "") {
+			t.Errorf("%s: got restarts %q, %q and %v; want %q and %q", name, &got, said, err, c.want, c.says)
+		}
+	}
+}

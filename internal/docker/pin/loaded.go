@@ -14,6 +14,9 @@ import (
 // CopyRepository has a tag for each image that a node has copied from another. The reserved domain can never be a registry.
 const CopyRepository = "shoal.invalid/built"
 
+// CopyTag returns the tag of a copy of the image with an ID.
+func CopyTag(id string) string { return CopyRepository + ":" + strings.TrimPrefix(id, "sha256:") }
+
 // IsCopy reports whether an image with these tags was copied from another node.
 func IsCopy(tags []string) bool {
 	return slices.ContainsFunc(tags, func(tag string) bool { return strings.HasPrefix(tag, CopyRepository+":") })

@@ -124,14 +124,14 @@ func (s *search) chooseAmong(images []*state.LoadedImage) (_ *state.LoadedImage,
 	} else if err := s.ask(s.name); err == nil || len(s.pulled) > 0 {
 		reason = "Docker Hub has another of that name"
 	} else if !isAbsent(err) {
-		reason = "Docker Hub does not say whether it has another of that name"
+		reason = "Docker Hub, which may have another of that name, does not respond"
 	} else {
 		return first, ""
 	}
 	if s.hasRunElsewhere(images) {
 		return nil, ""
 	}
-	return nil, fmt.Sprintf("image %s was loaded on worker %s, and %s; load it on a manager to run it on all nodes, or remove it from that worker",
+	return nil, fmt.Sprintf("load image %s on a manager to run it on all nodes: it was loaded on worker %s, and %s",
 		s.name, query.NodeName(s.view, first.NodeID), reason)
 }
 
@@ -188,12 +188,18 @@ func (s *search) inspect(ctx context.Context, nodeID string) (found inspection, 
 	if err != nil {
 		return found, err
 	}
-	body, err := s.open(ctx, nodeID, "/images/"+s.name+"/json")
-	if err != nil {
-		return found, err
-	}
-	err = json.NewDecoder(io.LimitReader(body, maxInspectBytes)).Decode(&found)
+	err = s.read(ctx, nodeID, "/images/"+s.name+"/json", &found)
 	found.nodeID = nodeID
 	found.isLocal, found.verify = pin.Origin(named, found.ID, found.RepoDigests)
-	return found, errors.Join(err, body.Close())
+	return found, err
+}
+
+// read decodes the response of a node's engine to GET path.
+func (s *search) read(ctx context.Context, nodeID, path string, into any) error {
+	body, err := s.open(ctx, nodeID, path)
+	if err != nil {
+		return err
+	}
+	err = json.NewDecoder(io.LimitReader(body, maxInspectBytes)).Decode(into)
+	return errors.Join(err, body.Close())
 }
