@@ -4,11 +4,9 @@ import (
 	"net/http"
 	"net/netip"
 
-	"shoal/api/route"
 	"shoal/core/assignment"
 	"shoal/core/noderpc"
 	"shoal/internal/apierr"
-	"shoal/manager/authz"
 	"shoal/manager/task/allocator"
 	"shoal/manager/task/orchestrator"
 	"shoal/raftstore/state"
@@ -20,24 +18,13 @@ func (m *Manager) assignAddresses(_ http.ResponseWriter, r *http.Request) (addrs
 	if err := decodeRPC(r, &request); err != nil {
 		return nil, err
 	}
-	caller := authz.ByCertificate(r)
-	isForwarded := request.NodeID != "" && caller.Role == route.Manager
-	if !isForwarded {
-		request.NodeID = caller.Name
-	}
-	leader, leaderAddr, _ := m.store.Leader()
-	switch {
-	case leader == m.nodeID:
+	addrs, err = serveOnLeader(m, r, assignment.AddressPath, &request, &request.NodeID, func() (assigned []netip.Prefix, err error) {
 		err = m.store.LinearizableUpdate(r.Context(), func(v *state.View) (changes []state.Change, err error) {
-			addrs, changes, err = allocator.PlanRequest(v, request, orchestrator.StopsBefore)
+			assigned, changes, err = allocator.PlanRequest(v, request, orchestrator.StopsBefore)
 			return changes, err
 		})
-		return addrs, err
-	case leader == "" || isForwarded:
-		return nil, apierr.Unavailable("the cluster has no leader")
-	}
-	forward := noderpc.Post(leaderAddr, assignment.AddressPath, request)
-	addrs, err = noderpc.Call[[]netip.Prefix](r.Context(), m.toLeader.client.Do, forward, maxReportBytes)
+		return assigned, err
+	})
 	if noderpc.IsUnreachable(err) {
 		return nil, apierr.Unavailable("forward to the leader: %v", err)
 	}
