@@ -98,7 +98,7 @@ func TestFailedServiceUpdatesShowTheirCause(t *testing.T) {
 			c.equal("task at fault in a healthy service", get[failure.Cause](c, shopWeb+"/failure").Task, "")
 			c.editWeb(func(s *api.ServiceSpec) { withStackTrace(s, image) })
 			cause := get[failure.Cause](c, shopWeb+"/failure")
-			c.contains(cause.Message+cause.Logs, want, firstLine, "DB_PASSWORD="+appspec.Hidden)
+			c.contains(cause.Message+cause.Logs, want, firstLine, "DB_PASSWORD=(hidden $DB_PASSWORD)")
 			c.equal("task of a later change", get[failure.Cause](c, shopWeb+"/failure?since=2100-01-01T00:00:00Z").Task, "")
 			c.contains(fmt.Sprint(c.request(http.MethodGet, shopWeb+"/failure?since=noon", nil, nil)), "invalid since")
 		})
