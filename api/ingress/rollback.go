@@ -3,7 +3,6 @@ package ingress
 import (
 	"crypto/sha256"
 	"fmt"
-	"maps"
 	"strings"
 )
 
@@ -23,7 +22,11 @@ func (r Route) Replaces(other Route) bool {
 
 // FromRollbackLabels returns the routes that a rollback has put into the labels of a service. FromLabels includes them.
 func FromRollbackLabels(labels map[string]string) ([]Route, error) {
-	kept := maps.Clone(labels)
-	maps.DeleteFunc(kept, func(key, _ string) bool { return !strings.HasPrefix(key, rollbackLabelPrefix) })
+	kept := map[string]string{}
+	for key, value := range labels {
+		if strings.HasPrefix(key, rollbackLabelPrefix) {
+			kept[key] = value
+		}
+	}
 	return FromLabels(kept)
 }

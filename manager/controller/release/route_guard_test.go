@@ -77,6 +77,28 @@ func TestDockerStackDeployEndsWhatARollbackHasKept(t *testing.T) {
 	}
 }
 
+func TestARollbackKeepsALabelsRestrictionOutOfTheSetting(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		p := rollbackPaths()["automatic service"]
+		withLabel := func(route string) func(*stackspec.Spec) {
+			return func(spec *stackspec.Spec) {
+				c.withRoutes("b.test:80")(spec)
+				spec.Services[0].Labels = map[string]string{ingress.Label: route}
+			}
+		}
+		p.send(c, "v1", withLabel("a.test:80,allow=10.0.0.0/8"))
+		c.wait(time.Minute)
+		p.send(c, p.image, withLabel("a.test:81,allow=10.1.0.0/16"))
+		p.rollBack(c)
+		c.equal("after the rollback", c.access(), c.canonical("a.test:80,allow=10.1.0.0/16 b.test:80"))
+		c.editWeb(func(s *api.ServiceSpec) {
+			s.Labels = map[string]string{stackspec.Label: "shop", ingress.Label: "a.test:80,allow=192.0.2.0/24"}
+			s.Routes = nil
+		})
+		c.equal("after a deploy", c.access(), c.canonical("a.test:80,allow=192.0.2.0/24 b.test:80"))
+	})
+}
+
 func TestAnAutomaticRollbackKeepsOtherKindsOfLogin(t *testing.T) {
 	authority, err := pki.NewRoot(time.Now())
 	if err != nil {

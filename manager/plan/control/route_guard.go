@@ -75,10 +75,10 @@ func keepRouteLabels(s *state.Service, loss protectionLoss) bool {
 	return true
 }
 
-// putRoute gives s a route in place of one for the same requests. A service that has only labels gets another label,
-// because "docker stack deploy" replaces those, and leaves the setting as it is.
+// putRoute gives s a route in place of one for the same requests. Unless that is in the setting, it becomes a label,
+// because every deploy replaces those, while "docker stack deploy" leaves the setting as it is.
 func putRoute(s *state.Service, route ingress.Route) {
-	if len(s.Routes) > 0 {
+	if slices.ContainsFunc(s.Routes, route.Replaces) {
 		s.Routes = append(slices.DeleteFunc(slices.Clone(s.Routes), route.Replaces), route)
 		return
 	}
