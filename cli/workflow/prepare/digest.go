@@ -66,8 +66,8 @@ func (t *tag) restartIfOutdated(s *stackspec.Service, own *swarm.ServiceSpec, pu
 		return ""
 	}
 	if slices.Contains(t.found.Databases, s.Name) && !pull {
-		return fmt.Sprintf("service %s is a database and keeps running, although a new image %s was loaded; to restart it with that, pass --pull",
-			s.Name, t.image)
+		return fmt.Sprintf("service %s is a database and keeps running, although a new image %s was loaded; "+
+			"give that image another tag to get a snapshot first, or pass --pull to restart without one", s.Name, t.image)
 	}
 	s.TaskTemplate.ForceUpdate = own.TaskTemplate.ForceUpdate + 1
 	return ""

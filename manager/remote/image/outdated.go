@@ -2,6 +2,7 @@ package image
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 
@@ -25,52 +26,69 @@ func (l *Loaded) Outdated(ctx context.Context, stack, name string) (services []s
 		found, _ := s.run(ctx)
 		return query.Deref(found).ID
 	})
-	tasks := tasksWithTag(s.view, stack, s.name)
-	replies := noderpc.Each(ctx, noderpc.Fanout[*state.Task]{Nodes: tasks, Timeout: lookupTime}, s.inspectTask)
-	for i, r := range replies {
-		if r.Err != nil {
-			continue
-		}
-		t := tasks[i]
-		policy := query.Deref(s.view.Revision(t.ServiceID, t.Revision).Run).Pull
-		followsOriginal := pin.IsCopy(r.Value.tagged.RepoTags) && policy != runspec.PullMissing && policy != runspec.PullNever
-		isOldCopy := followsOriginal && newest() != "" && !slices.Contains(r.Value.tagged.RepoTags, pin.CopyTag(newest()))
-		if isOldCopy || r.Value.runningID != r.Value.tagged.ID {
-			services = append(services, s.view.Service(t.ServiceID).Spec.Name)
+	nodes := oldestTasksWithTag(s.view, stack, s.name)
+	replies := noderpc.Each(ctx, noderpc.Fanout[[]*state.Task]{Nodes: nodes, Timeout: askTime}, s.inspectTasks)
+	for i, reply := range replies {
+		tagged := reply.Value.tagged
+		for j, runningID := range reply.Value.runningIDs {
+			t := nodes[i][j]
+			policy := query.Deref(s.view.Revision(t.ServiceID, t.Revision).Run).Pull
+			followsOriginal := pin.IsCopy(tagged.RepoTags) && policy != runspec.PullMissing && policy != runspec.PullNever
+			isOldCopy := followsOriginal && newest() != "" && !slices.Contains(tagged.RepoTags, pin.CopyTag(newest()))
+			if isOldCopy || runningID != tagged.ID {
+				services = append(services, s.view.Service(t.ServiceID).Spec.Name)
+			}
 		}
 	}
 	return query.Union(services, nil)
 }
 
-// tasksWithTag returns the running tasks of a stack whose image is a NAME:TAG without a digest.
-func tasksWithTag(v *state.View, stack, name string) (tasks []*state.Task) {
+// oldestTasksWithTag returns for each node the oldest task of each service that runs a NAME:TAG without a digest.
+func oldestTasksWithTag(v *state.View, stack, name string) [][]*state.Task {
+	byNode := map[string][]*state.Task{}
 	for s := range v.ServicesOfStack(stack) {
+		oldest := map[string]*state.Task{}
 		for t := range v.TasksOfService(s.ID) {
-			r := v.Revision(s.ID, t.Revision)
-			if r == nil || t.Status.State != taskstate.Running || t.Desired != taskstate.Running || v.NodeGone(t.NodeID) {
-				continue
-			}
-			isBuilt := query.Deref(r.Run).ImageID != ""
-			if !isBuilt && pin.HubTag(query.Deref(r.Spec.TaskTemplate.ContainerSpec).Image) == name {
-				tasks = append(tasks, t)
+			isOlder := oldest[t.NodeID] == nil || t.CreatedAt.Before(oldest[t.NodeID].CreatedAt)
+			if isOlder && keepsRunningTag(v, s, t, name) {
+				oldest[t.NodeID] = t
 			}
 		}
+		for nodeID, t := range oldest {
+			byNode[nodeID] = append(byNode[nodeID], t)
+		}
 	}
-	return tasks
+	return slices.Collect(maps.Values(byNode))
 }
 
-// taskImages are the image of a task's container, and the one that has its name on that node now.
-type taskImages struct {
-	runningID string
-	tagged    inspection
+// keepsRunningTag is false for a task that a restart is about to replace, so that a repeated deploy does not start that again.
+func keepsRunningTag(v *state.View, s *state.Service, t *state.Task, name string) bool {
+	r := v.Revision(s.ID, t.Revision)
+	isRunning := t.Status.State == taskstate.Running && t.Desired == taskstate.Running && !v.NodeGone(t.NodeID)
+	if r == nil || !isRunning || r.Spec.TaskTemplate.ForceUpdate != s.Spec.TaskTemplate.ForceUpdate {
+		return false
+	}
+	isBuilt := query.Deref(r.Run).ImageID != ""
+	return !isBuilt && pin.HubTag(query.Deref(r.Spec.TaskTemplate.ContainerSpec).Image) == name
 }
 
-func (s *search) inspectTask(ctx context.Context, t *state.Task) (images taskImages, err error) {
-	var container struct{ Image string }
-	if err := s.read(ctx, t.NodeID, "/containers/"+t.Status.ContainerID+"/json", &container); err != nil {
+// nodeImages are the image that has the name on a node now, and those of the first tasks that it was asked for.
+type nodeImages struct {
+	tagged     inspection
+	runningIDs []string
+}
+
+// inspectTasks takes the tasks of one node.
+func (s *search) inspectTasks(ctx context.Context, tasks []*state.Task) (images nodeImages, err error) {
+	if images.tagged, err = s.inspect(ctx, tasks[0].NodeID); err != nil {
 		return images, err
 	}
-	images.runningID = container.Image
-	images.tagged, err = s.inspect(ctx, t.NodeID)
-	return images, err
+	for _, t := range tasks {
+		var container struct{ Image string }
+		if err := s.read(ctx, t.NodeID, "/containers/"+t.Status.ContainerID+"/json", &container); err != nil {
+			return images, err
+		}
+		images.runningIDs = append(images.runningIDs, container.Image)
+	}
+	return images, nil
 }

@@ -42,6 +42,13 @@ func TestServicesWithAnEarlierLoadedImageAreOutdated(t *testing.T) {
 		if got := loaded.Outdated(t.Context(), "shop", "app"); (len(got) > 0) != c.isOutdated {
 			t.Errorf("%s: got %q", name, got)
 		}
+		restarted := service
+		restarted.Spec.TaskTemplate.ForceUpdate++
+		store.Put(&restarted)
+		if got := loaded.Outdated(t.Context(), "shop", "app"); len(got) > 0 {
+			t.Errorf("%s: a service that is being restarted got %q", name, got)
+		}
+		store.Put(&service)
 		if got := loaded.Outdated(t.Context(), "blog", "app"); len(got) > 0 {
 			t.Errorf("%s: another stack got %q", name, got)
 		}
