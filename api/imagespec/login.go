@@ -57,17 +57,6 @@ func (s LoginSpec) Covers(stack string) bool {
 	return access.Rights{Role: access.Deployer, Stacks: s.Stacks}.Covers(stack)
 }
 
-// RegistriesFor returns the registries of the logins that cover a stack.
-func RegistriesFor(logins []Login, stack string) []string {
-	registries := []string{}
-	for _, login := range logins {
-		if login.Covers(stack) {
-			registries = append(registries, login.Registry)
-		}
-	}
-	return registries
-}
-
 var programName = lazyregexp.New(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}$`)
 
 // Validate reports the first invalid field.

@@ -34,7 +34,13 @@ func (a *API) listRegistryLogins(v *state.View, r *http.Request) ([]imagespec.Lo
 
 // listStackRegistries relies on checkTarget, because the view of a deployer has no logins.
 func listStackRegistries(v *state.View, r *http.Request) ([]string, error) {
-	return imagespec.RegistriesFor(registrylogin.List(v.Whole()), pathRef(r)), nil
+	registries := []string{}
+	for _, login := range registrylogin.List(v.Whole()) {
+		if login.Covers(pathRef(r)) {
+			registries = append(registries, login.Registry)
+		}
+	}
+	return registries, nil
 }
 
 func (a *API) listImageTags(v *state.View, r *http.Request) ([]imagespec.Tag, error) {

@@ -134,26 +134,16 @@ func buildsInCluster(ctx context.Context, api *client.Client, p *compose.Project
 	if err != nil || len(builders) > 0 {
 		return true, err
 	}
-	registries, err := registriesWithLogin(ctx, api, p.Name)
+	registries, err := api.ListStackRegistries(ctx, p.Name)
+	isOlderManager := errdefs.IsNotFound(err) || errdefs.IsNotImplemented(err) || errdefs.IsPermissionDenied(err)
+	if isOlderManager {
+		return false, nil
+	}
 	return slices.ContainsFunc(registries, func(name string) bool {
 		return slices.ContainsFunc(p.Builds, func(i build.Image) bool {
 			return imagebuild.IsRemote(i.Context) || slices.Contains(i.Registries(), name)
 		})
 	}), err
-}
-
-// registriesWithLogin returns those for which the cluster has a login that covers a stack.
-func registriesWithLogin(ctx context.Context, api *client.Client, stack string) ([]string, error) {
-	registries, err := api.ListStackRegistries(ctx, stack)
-	isOlderManager := errdefs.IsNotFound(err) || errdefs.IsNotImplemented(err) || errdefs.IsPermissionDenied(err)
-	if !isOlderManager {
-		return registries, err
-	}
-	logins, err := api.ListRegistryLogins(ctx)
-	if errdefs.IsPermissionDenied(err) { // only admins get them
-		return nil, nil
-	}
-	return imagespec.RegistriesFor(logins, stack), err
 }
 
 // newBuilder returns a builder for the engine of the connected node.

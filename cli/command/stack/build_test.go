@@ -28,8 +28,6 @@ func loginDaemon(t *testing.T, path, response string) *client.Client {
 			fmt.Fprint(w, "[]")
 		case r.URL.Path == path:
 			fmt.Fprint(w, response)
-		case r.URL.Path == "/shoal/v1/registries":
-			httperr.Write(w, errdefs.ErrPermissionDenied)
 		default:
 			httperr.Write(w, errdefs.ErrNotFound)
 		}
@@ -54,8 +52,7 @@ func TestABuildThatNeedsALoginOfTheClusterRunsThere(t *testing.T) {
 	}{
 		"a private base":               {current, "reg.example/os", true},
 		"a public base":                {current, "os", false},
-		"an older manager, an admin":   {loginDaemon(t, "/shoal/v1/registries", `[{"Registry":"reg.example"}]`), "reg.example/os", true},
-		"an older manager, a deployer": {loginDaemon(t, "", ""), "reg.example/os", false},
+		"an older manager": {loginDaemon(t, "", ""), "reg.example/os", false},
 	} {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte("FROM "+c.base), 0o600); err != nil {
