@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
@@ -69,8 +70,15 @@ func TestWhichUpdatesKeepTheOldTask(t *testing.T) {
 	asSetup := func(s *api.ServiceSpec) {
 		s.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: swarm.RestartPolicyConditionNone}
 	}
+	onLAN := func(s *api.ServiceSpec) {
+		s.TaskTemplate.Networks = append(s.TaskTemplate.Networks, swarm.NetworkAttachmentConfig{Target: "lan"})
+	}
+	lan := func(from *network.ConfigReference, ipam *network.IPAM) *network.CreateRequest {
+		return &network.CreateRequest{Name: "lan", Driver: "macvlan", Scope: "swarm", ConfigFrom: from, IPAM: ipam}
+	}
 	for name, test := range map[string]struct {
 		web, peer edits
+		lan       *network.CreateRequest
 		before    func(*cluster)
 		want      int // old tasks that run while the first new one starts
 	}{
@@ -95,6 +103,8 @@ func TestWhichUpdatesKeepTheOldTask(t *testing.T) {
 		"a volume with a browser":    {web: edits{withMount(volume)}, peer: edits{withMount(volume), otherImage}},
 		"its own directory":          {web: edits{withMount(directory)}},
 		"a shared directory":         {web: edits{withMount(directory)}, peer: edits{withMount(directory)}, want: 1},
+		"a LAN":                      {web: edits{onLAN}, lan: lan(nil, &network.IPAM{Config: []network.IPAMConfig{{Subnet: "192.0.2.0/24"}}}), want: 1},
+		"a LAN with a node's range":  {web: edits{onLAN}, lan: lan(&network.ConfigReference{Network: "config"}, nil)},
 		"a task from a restore":      {before: (*cluster).markAdopted},
 		"an empty VOLUME":            {before: (*cluster).reportEmptyVolume},
 		"a shareable VOLUME":         {web: edits{shareable}, before: (*cluster).reportEmptyVolume, want: 1},
@@ -116,6 +126,9 @@ func TestWhichUpdatesKeepTheOldTask(t *testing.T) {
 						d.Spec.Services = append(d.Spec.Services, peer)
 					}
 					return d
+				}
+				if test.lan != nil {
+					c.post("/networks/create", test.lan)
 				}
 				c.deploys(stackspec.Deployed, stack("web:1"))
 				if test.before != nil {
