@@ -50,8 +50,8 @@ func TestABuildThatNeedsALoginOfTheClusterRunsThere(t *testing.T) {
 		base string
 		want bool
 	}{
-		"a private base":               {current, "reg.example/os", true},
-		"a public base":                {current, "os", false},
+		"a private base":   {current, "reg.example/os", true},
+		"a public base":    {current, "os", false},
 		"an older manager": {loginDaemon(t, "", ""), "reg.example/os", false},
 	} {
 		dir := t.TempDir()
