@@ -157,8 +157,10 @@ func TestAddDistantManagers(t *testing.T) {
 	stop, err := r.Host(3).Delay(t.Context(), 150*time.Millisecond)
 	harness.Must(t, err)
 	defer stop()
-	r.laptop.succeeds("shoal node add --role manager root@h2 root@h3", "root@h2: waiting for cloud-init", "Election timeout: 2s",
-		"root@h1: opening ports in nftables", "root@h2: the new firewall rules last until a reboot", "iptables -w -I INPUT -s "+r.Host(3).Addr)
+	r.laptop.succeeds("shoal node add root@h2", "root@h2: waiting for cloud-init", "root@h2: joining as a worker",
+		"root@h1: opening ports in nftables", "root@h2: the new firewall rules last until a reboot")
+	r.laptop.succeeds("shoal node add root@h3", "a worker, to be promoted to a manager", "root@h3: joining as a manager", "Election timeout: 2s",
+		"iptables -w -I INPUT -s "+r.Host(3).Addr)
 	for _, h := range r.hosts {
 		h.succeeds("grep -x 'election-timeout: 2s' /etc/shoal/daemon.yaml")
 	}

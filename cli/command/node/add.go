@@ -15,7 +15,7 @@ func nodeAdd(s *command.Shell) *command.Command {
 	var setup provision.Setup
 	f := &command.Flags{}
 	setup.AddFlags(f)
-	f.Choice(&setup.Roles.Role, "role", "Role of the new nodes", "worker", "manager").Def("worker, unless the number of managers is even")
+	f.Choice(&setup.Roles.Role, "role", "Role of the new nodes", "worker", "manager").Def("manager if that gives the cluster three or an odd number, else worker")
 	return &command.Command{
 		Name: "add", Operands: "[OPTIONS] [USER@]HOST[:PORT]...", Short: "Add hosts that you reach with SSH to the cluster",
 		Long: addHelp, Flags: f, Min: 1, Max: -1,

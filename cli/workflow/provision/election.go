@@ -71,5 +71,5 @@ func (f *formation) canRestart(h *host) bool {
 		}
 	}
 	runsAsUnit := h.Shoal.RunningSHA256 != ""
-	return h.Member.Manager && runsAsUnit && !f.hasAutolock
+	return f.placement(h).Manager && runsAsUnit && !f.hasAutolock
 }

@@ -154,6 +154,12 @@ func (f *formation) apply(ctx context.Context) error {
 			return first.wrap(err)
 		}
 	}
+	// This comes first, so that a repeated command finds two managers, and adds the third.
+	for _, h := range f.all {
+		if err := f.promote(ctx, h); err != nil {
+			return h.wrap(err)
+		}
+	}
 	// Managers join one at a time, because each changes the quorum.
 	var workers []*host
 	for _, h := range f.named {

@@ -14,11 +14,14 @@ func (f *formation) printPlan() {
 	fmt.Fprintln(out, "\nPlan:")
 	for _, h := range f.all {
 		steps := f.steps(h)
-		if len(steps) == 0 && !slices.Contains(f.named, h) {
+		isPromoted := f.placement(h).IsPromoted()
+		if len(steps) == 0 && !isPromoted && !slices.Contains(f.named, h) {
 			continue
 		}
 		role := f.placement(h).Role()
-		if h.Member != nil {
+		if isPromoted {
+			role = "a worker, to be promoted to a " + role
+		} else if h.Member != nil {
 			role = "already a " + role
 		}
 		fmt.Fprintf(out, "  %s: %s\n", h.Name, role)

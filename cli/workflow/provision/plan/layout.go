@@ -26,7 +26,8 @@ type Placement struct {
 type Roles struct {
 	// Managers is the number that a new cluster must have, or 0 to choose it by the number of hosts.
 	Managers int
-	// Adding means that the cluster exists. Its new nodes get Role or, without one, keep the number of managers odd.
+	// Adding means that the cluster exists. Its new nodes get Role. Without one, a cluster that grows to three
+	// hosts gets three managers, and any other keeps their number odd.
 	Adding bool
 	Role   string
 }
@@ -88,18 +89,20 @@ func Guess(from, to Host, addr netip.Addr) bool {
 	return isOnLink || isDialed || !addr.IsPrivate() || addr == to.Advertise
 }
 
-// Place gives each host an address and a role. Members keep theirs.
+// Place gives each host an address and a role. Members keep theirs, unless a worker is needed as the third manager.
 func Place(hosts []Host, reach Reach, roles Roles) ([]Placement, error) {
 	placed := address(hosts, reach, netip.Addr.Is4)
 	if v6 := address(hosts, reach, netip.Addr.Is6); prefersIPv6(placed, v6) {
 		placed = v6
 	}
 	var managers int
-	var eligible, unreachable []*Placement
+	var eligible, unreachable, workers []*Placement
 	for i := range placed {
 		switch p := &placed[i]; {
 		case p.Manager:
 			managers++
+		case p.Member != nil && p.Addr.IsValid():
+			workers = append(workers, p)
 		case p.Member != nil:
 		case p.Addr.IsValid():
 			eligible = append(eligible, p)
@@ -108,6 +111,12 @@ func Place(hosts []Host, reach Reach, roles Roles) ([]Placement, error) {
 		default:
 			unreachable = append(unreachable, p)
 		}
+	}
+	if roles.Adding && roles.Role == "" && managers == 1 {
+		for _, p := range completeThree(hosts, reach, eligible, workers) {
+			p.Manager = true
+		}
+		return placed, nil
 	}
 	wanted, err := roles.newManagers(managers, len(eligible), len(eligible)+len(unreachable))
 	if err != nil {
@@ -120,6 +129,25 @@ func Place(hosts []Host, reach Reach, roles Roles) ([]Placement, error) {
 		p.Manager = true
 	}
 	return placed, nil
+}
+
+// completeThree returns the two hosts that join a single manager once there are three, or none. A cluster that already
+// has so many hosts has one manager by choice.
+func completeThree(hosts []Host, reach Reach, added, workers []*Placement) []*Placement {
+	const missing = 2
+	if len(workers) >= missing {
+		return nil
+	}
+	candidates := slices.Clone(added)
+	for _, p := range workers {
+		if p.Member.Ready && len(blockedFrom(hosts, reach, p.Host, p.Addr)) == 0 {
+			candidates = append(candidates, p)
+		}
+	}
+	if len(candidates) < missing {
+		return nil
+	}
+	return candidates[:missing]
 }
 
 // address gives each host its first candidate of one IP family that all other hosts reach.
@@ -236,6 +264,9 @@ func managersFor(eligible int) int {
 	}
 	return 1
 }
+
+// IsPromoted reports whether the host is a worker that becomes a manager.
+func (p Placement) IsPromoted() bool { return p.Manager && p.Member != nil && !p.Member.Manager }
 
 // IsTranslated reports whether the host's address belongs to a router with 1:1 NAT.
 func (p Placement) IsTranslated() bool {

@@ -24,7 +24,7 @@ func hostsOf(specs ...string) (hosts []Host) {
 			case strings.Contains(word, "/"):
 				h.Addrs = append(h.Addrs, netip.MustParsePrefix(word))
 			case word == "manager" || word == "worker":
-				h.Member = &Member{Manager: word == "manager", Addr: h.Addrs[0].Addr()}
+				h.Member = &Member{Manager: word == "manager", Ready: true, Addr: h.Addrs[0].Addr()}
 			}
 			h.SSH.Proxied = h.SSH.Proxied || word == "jump"
 			h.SSH.Forwarded = h.SSH.Forwarded || word == "forwarded"
@@ -96,6 +96,33 @@ func TestAddresses(t *testing.T) {
 	}
 }
 
+func TestOnlyAReadyWorkerIsPromotedAndOnlyIfNeeded(t *testing.T) {
+	for name, c := range map[string]struct {
+		hosts   int
+		isReady bool
+		want    string
+	}{
+		"a third host":      {3, true, "manager promoted manager"},
+		"its worker is off": {3, false, "manager worker worker"},
+		"two new hosts":     {4, true, "manager worker manager manager"},
+	} {
+		hosts := hostsOf(lan(c.hosts, "manager", "worker")...)
+		hosts[1].Member.Ready = c.isReady
+		placed, err := Place(hosts, Guess, Roles{Adding: true})
+		var roles []string
+		for _, p := range placed {
+			role, _, _ := strings.Cut(p.Role(), " ")
+			if p.IsPromoted() {
+				role = "promoted"
+			}
+			roles = append(roles, role)
+		}
+		if got := strings.Join(roles, " "); got != c.want || err != nil {
+			t.Errorf("%s: got %q, %v; want %q", name, got, err, c.want)
+		}
+	}
+}
+
 func TestManagers(t *testing.T) {
 	const m, w, refused = "manager", "worker", -1
 	for name, c := range map[string]struct {
@@ -112,7 +139,14 @@ func TestManagers(t *testing.T) {
 		"resumed after two":       {lan(4, m, m), Roles{}, 3},
 		"resumed with a worker":   {lan(3, m, w), Roles{}, 1},
 		"complete":                {lan(3, m, w, w), Roles{}, 1},
-		"added to one":            {lan(3, m), Roles{Adding: true}, 1},
+		"a second host":           {lan(2, m), Roles{Adding: true}, 1},
+		"added to one":            {lan(3, m), Roles{Adding: true}, 3},
+		"many added to one":       {lan(8, m), Roles{Adding: true}, 3},
+		"a third host":            {lan(3, m, w), Roles{Adding: true}, 3},
+		"a third host at home":    {append(lan(2, m, w), "192.168.1.2/24"), Roles{Adding: true}, 1},
+		"a third worker":          {lan(3, m, w), Roles{Adding: true, Role: w}, 1},
+		"one manager by choice":   {lan(5, m, w, w), Roles{Adding: true}, 1},
+		"added to three":          {lan(5, m, m, m), Roles{Adding: true}, 3},
 		"added to two":            {lan(4, m, m), Roles{Adding: true}, 3},
 		"added as a worker":       {lan(3, m, m), Roles{Adding: true, Role: w}, 2},
 		"a second manager":        {lan(2, m), Roles{Adding: true, Role: m}, refused},
