@@ -184,6 +184,9 @@ func (m *Manager) Backup() ([]byte, raftstore.Backup, error) {
 	return replication.SealBackup(m.store.View())
 }
 
+// SaveBackup writes an automatic backup now.
+func (m *Manager) SaveBackup() error { return m.backups.Save() }
+
 // BackupKey is what opens the backups, as users keep it.
 func (m *Manager) BackupKey() (string, error) { return replication.BackupKeyText(m.store.View()) }
 

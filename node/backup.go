@@ -16,7 +16,6 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/net/pki"
 	"shoal/manager"
-	"shoal/manager/controller/ca"
 	"shoal/node/enroll"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
@@ -65,11 +64,15 @@ func (n *Node) handleBackupKey(_ http.ResponseWriter, _ *http.Request) (string, 
 // handleRestore takes a backup and makes this node the only manager of its
 // cluster.
 func (n *Node) handleRestore(w http.ResponseWriter, r *http.Request) (string, error) {
-	key, err := ca.ParseBackupKey(r.Header.Get(api.BackupKeyHeader))
+	header, whole, err := raftstore.PeekBackup(http.MaxBytesReader(w, r.Body, maxBackup))
 	if err != nil {
 		return "", err
 	}
-	b, backup, err := raftstore.OpenBackup(http.MaxBytesReader(w, r.Body, maxBackup), key)
+	key, err := n.backupKeyFor(header.Cluster, r.Header.Get(api.BackupKeyHeader))
+	if err != nil {
+		return "", err
+	}
+	b, backup, err := raftstore.OpenBackup(whole, key)
 	if err != nil {
 		return "", err
 	}

@@ -69,9 +69,15 @@ func (n *Node) leaveLocked(ctx context.Context, force bool) (notes []string, _ e
 	if errdefs.IsConflict(failure) {
 		n.stop(m) // a copy: the node itself stays
 	} else {
+		othersHaveState := m.backUpIfLast()
 		m.stepDown(ctx)
 		m.sayGoodbye()
 		n.stop(m)
+		if othersHaveState {
+			if err := m.keepBackupKey(nil); err != nil {
+				n.log.Warn("failed to remove the key of the automatic backups", "error", err)
+			}
+		}
 		m.tellLeft(ctx)
 		if err := enroll.KeepIdentity(n.cfg.dir(), m.credential.Load(), m.record.Load()); err != nil {
 			n.log.Warn("failed to save the node identity; rejoining will create a new node", "error", err)

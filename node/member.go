@@ -60,7 +60,9 @@ type member struct {
 	key      []byte           // seals what this node keeps on disk; nil: locked, or not read yet
 	// unlockKey is what key is sealed with on disk; nil: it is not.
 	unlockKey []byte
-	metrics   prometheus.Gatherers
+	// storedBackupKeys are the backup key and the unlock key that keepBackupKey has last written.
+	storedBackupKeys []byte
+	metrics          prometheus.Gatherers
 	// attachments are of one run; networkReady makes the engine's half of a
 	// cluster network and gatewayReady this node's own network, nil before the
 	// worker is there.

@@ -12,6 +12,7 @@ import (
 	"shoal/internal/net/pki"
 	"shoal/manager"
 	"shoal/node/statedir"
+	"shoal/raftstore/state"
 )
 
 // A manager's data key is replaced whenever a key of the cluster is that says that
@@ -25,14 +26,18 @@ import (
 // with the next change.
 func (m *member) keepKeys(ctx context.Context, mgr *manager.Manager) {
 	var unlockKey []byte
+	var cluster *state.Cluster
 	root := m.record.Load().KeyRoot
 	if mgr != nil {
-		cluster := mgr.View().Cluster()
+		cluster = mgr.View().Cluster()
 		if cluster == nil || mgr.Ready() != nil {
 			return // it may have missed the last change of the key
 		}
 		sum := sha256.Sum256(cluster.RootCert)
 		unlockKey, root = cluster.UnlockKey, hex.EncodeToString(sum[:])
+	}
+	if err := m.keepBackupKey(cluster); err != nil {
+		m.log.Error("failed to update the key of the automatic backups", "error", err)
 	}
 	if err := m.beginKey(unlockKey, root); err != nil {
 		m.log.Error("failed to apply the autolock setting to the data key", "error", err)

@@ -81,14 +81,28 @@ func backupChunks(key []byte, with salt, head []byte) (chunks, error) {
 // maxBackupHead is far above what a first line takes.
 const maxBackupHead = 4 << 10
 
+// PeekBackup returns what the first line of a backup claims, and a reader of the whole backup.
+func PeekBackup(r io.Reader) (Backup, io.Reader, error) {
+	in := bufio.NewReaderSize(r, maxBackupHead)
+	b, head, err := readBackupHead(in)
+	return b, io.MultiReader(bytes.NewReader(bytes.Clone(head)), in), err
+}
+
+func readBackupHead(in *bufio.Reader) (b Backup, head []byte, _ error) {
+	head, err := in.ReadSlice('\n')
+	if err != nil || json.Unmarshal(head, &b) != nil || b.Format != backupFormat || len(b.Salt) != saltSize {
+		return b, nil, fmt.Errorf("not a shoal backup: %w", errdefs.ErrInvalidArgument)
+	}
+	return b, head, nil
+}
+
 // readBackup reads the first line of a backup and returns the snapshot behind
 // it, which is checked as it is read.
 func readBackup(r io.Reader, key []byte) (Backup, io.Reader, error) {
 	in := bufio.NewReaderSize(r, maxBackupHead)
-	head, err := in.ReadSlice('\n')
-	var b Backup
-	if err != nil || json.Unmarshal(head, &b) != nil || b.Format != backupFormat || len(b.Salt) != saltSize {
-		return b, nil, fmt.Errorf("not a shoal backup: %w", errdefs.ErrInvalidArgument)
+	b, head, err := readBackupHead(in)
+	if err != nil {
+		return b, nil, err
 	}
 	if b.Version != BackupVersion {
 		return b, nil, fmt.Errorf("the backup has format %d, this version of shoal supports %d: upgrade shoal: %w", b.Version, BackupVersion, errdefs.ErrInvalidArgument)

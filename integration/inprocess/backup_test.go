@@ -63,10 +63,10 @@ func TestABackupIsRestoredInPlace(t *testing.T) {
 	harness.Create(t, manager.api, harness.Spec("web", 4))
 	c.converged(manager, "web", 4)
 	here, there, id := manager.running(), worker.running(), manager.id()
-	file, keyFile := c.backup(manager)
+	file, _ := c.backup(manager)
 	harness.Create(t, manager.api, harness.Spec("late", 2))
 	c.converged(manager, "late", 2)
-	manager.follow("Restore a running cluster", "", "backup.key", keyFile, "cluster.backup", file)
+	manager.follow("Restore a running cluster", "", "cluster.backup", file)
 	c.awaitNodes(manager, 1, 1)
 	if again := manager.id(); again != id {
 		t.Errorf("the manager was %s and is %s", id, again)

@@ -114,6 +114,14 @@ func (b *Backups) Run(ctx context.Context) error {
 	}
 }
 
+// Save writes an automatic backup now.
+func (b *Backups) Save() error {
+	if b.Dir == "" {
+		return nil
+	}
+	return b.save(time.Now())
+}
+
 func (b *Backups) save(now time.Time) error {
 	if b.Store.Stats().DiskLow {
 		return errors.New("the disk is nearly full")

@@ -5,6 +5,7 @@ package statedir
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
 
@@ -59,6 +60,11 @@ func (d Dir) DamagedDir() string { return filepath.Join(string(d), "raft.damaged
 // BackupDir holds automatic backups.
 func (d Dir) BackupDir() string { return filepath.Join(string(d), "backups") }
 
+// BackupKey is the path of the key of a cluster's backups. It is outside BackupDir, which users copy elsewhere.
+func (d Dir) BackupKey(clusterID string) string {
+	return filepath.Join(string(d), "backup-keys", url.PathEscape(clusterID)+".key")
+}
+
 // WorkerDir holds the worker's assignments.
 func (d Dir) WorkerDir() string { return filepath.Join(string(d), "worker") }
 
@@ -94,7 +100,7 @@ func (d Dir) Leftovers() (found []string) {
 }
 
 // Wipe forgets the cluster that this node was in. The lock stays, and so do
-// backups: who leaves by mistake needs them.
+// backups and their key: who leaves by mistake needs them.
 func (d Dir) Wipe() error {
 	if err := durable.Discard(d.Record()); err != nil { // first: what is left without it is no membership
 		return fmt.Errorf("remove cluster state: %w", err)

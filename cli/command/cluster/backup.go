@@ -47,7 +47,7 @@ func BackupCommand(s *command.Shell) *command.Command {
 		Name: "backup", Operands: "[OPTIONS] [FILE|-]", Short: "Back up the cluster state, or list the backups of the state and of volumes",
 		Commands: []*command.Command{listBackupsCommand(s)},
 		Long: "Writes a consistent snapshot, including secrets and certificates, encrypted with the cluster's backup key.\n" +
-			"Print the key with 'shoal backup --show-key' and store it separately: 'shoal restore' requires it. The key never changes.\n" +
+			"Print the key with 'shoal backup --show-key' and store it separately: 'shoal restore' requires it on a new host. The key never changes.\n" +
 			"Managers also write hourly backups to the backups directory in their state directory.\n" +
 			"An existing FILE is replaced only if it is a backup or empty. Volume data is not included.\n\n" + backupCommands,
 		Flags: f, Min: 0, Max: 1,
@@ -113,7 +113,7 @@ func runBackup(ctx context.Context, s *command.Shell, api *client.Client, path s
 	if err := os.Rename(temp.Name(), path); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(s.Out, "Written to %s, %d bytes, verified by the manager.\nRestoring requires the key from 'shoal backup --show-key'. Store it separately from the backup.\n"+
+	_, err = fmt.Fprintf(s.Out, "Written to %s, %d bytes, verified by the manager.\nRestoring on a new host requires the key from 'shoal backup --show-key'. Store it separately from the backup.\n"+
 		"Volume data is not included; see 'shoal volume backup --help'.\n", path, size)
 	return err
 }
@@ -173,7 +173,7 @@ func RestoreCommand(s *command.Shell) *command.Command {
 		source  rebuildFlags
 		f       = &command.Flags{}
 	)
-	f.Text(&keyFile, "key-file", "File containing the backup key from 'shoal backup --show-key'")
+	f.Text(&keyFile, "key-file", "File containing the backup key from 'shoal backup --show-key'").Def("with FILE, the key that a manager keeps")
 	f.Add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Listen address (format: IP[:PORT])").Def("the daemon's setting, " + nodeaddr.DefaultListenAddr)
 	f.Add(&address{p: &d.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Address advertised to other nodes (format: IP|INTERFACE[:PORT])")
 	d.local(f)
@@ -208,14 +208,14 @@ func connectToRestore(ctx context.Context, s *command.Shell, d daemonFlags, f *c
 }
 
 func runRestore(ctx context.Context, s *command.Shell, path, keyFile string, d daemonFlags, f *command.Flags) error {
-	if keyFile == "" {
-		return errors.New("--key-file is required: specify the file that contains the backup key")
+	var key []byte
+	if keyFile != "" {
+		text, err := os.ReadFile(keyFile)
+		if err != nil {
+			return err
+		}
+		key = textfile.ToUTF8(text)
 	}
-	key, err := os.ReadFile(keyFile)
-	if err != nil {
-		return err
-	}
-	key = textfile.ToUTF8(key)
 	in := s.In
 	if path != "-" {
 		file, err := os.Open(path)
