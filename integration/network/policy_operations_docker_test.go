@@ -259,14 +259,15 @@ func (o *operatedSite) deadNode(t *testing.T) {
 	// While the node is paused, its new global tasks cannot take the addresses.
 	o.user.Expect(t, "shoal node update --availability pause "+h.Name, 0)
 	harness.Boot(t, h)
-	for i, task := range lost {
-		create := fmt.Sprintf("service create -d --no-resolve-image --name reuse%d --constraint node.hostname==%s --network name=%s,ip=%s %s",
+	for i, task := range lost { // without a virtual IP, which could take the other address
+		create := fmt.Sprintf("service create -d --no-resolve-image --endpoint-mode dnsrr --name reuse%d --constraint node.hostname==%s --network name=%s,ip=%s %s",
 			i, h.Name, sharedNetwork, task.addr, harness.Image)
 		harness.WaitFor(t, "the address to be released", func() (string, bool) {
 			out, err := o.Host(1).Shoal(t.Context(), strings.Fields(create)...)
 			return fmt.Sprint(out, err), err == nil
 		})
 	}
+	o.user.Expect(t, "shoal service update -d --endpoint-mode vip reuse0 && shoal service update -d --endpoint-mode vip reuse1", 0)
 	o.user.Expect(t, "shoal node update --availability active "+h.Name, 0)
 	for _, service := range []string{"reuse0", "reuse1"} {
 		o.allowed(t, flow{service, "front_other", 8080}, flow{"data_db", service, 8080})

@@ -133,26 +133,42 @@ networks: {lan: {external: true}, front: {external: true}}
 	harness.Contains(t, harness.Docker(t, h1, "inspect", "-f", "{{.NetworkSettings.Networks.lan.NetworkID}}", s.ContainerOf(t, h1, "client")), id)
 	harness.Contains(t, harness.Docker(t, h2, "network", "inspect", "-f", "{{.Id}} {{.Driver}} {{.Scope}}", "lan"), id+" macvlan swarm")
 
+	harness.Docker(t, h1, "service", "create", "-d", "--name", "lost", "--network", "lan", "--constraint", "node.hostname==h3", harness.Image)
+	harness.WaitFor(t, "the missing configuration to be reported", func() (string, bool) {
+		out := harness.Docker(t, h1, "service", "ps", "--no-trunc", "lost")
+		return out, strings.Contains(out, "needs the config-only network cfg")
+	})
+	removeLocal(t, s, "lost client bridged default mixed mv_dns", "lan local front")
+	sharedRanges(t, s)
+}
+
+// sharedRanges uses one network at a time, because Debian 12's engine allows only one macvlan network on an interface.
+func sharedRanges(t *testing.T, s *harness.Site) {
+	h1 := s.Host(1)
 	harness.Shoal(t, h1, strings.Fields("network create -d macvlan --scope swarm --subnet 192.168.78.0/24 --ip-range 192.168.78.16/30 -o parent=eth0 shared")...)
 	fillsRange(t, s, "everywhere", "shared", "192.168.78.")
+	removeLocal(t, s, "everywhere", "shared")
+
 	for _, h := range s.Hosts() {
 		harness.Docker(t, h, strings.Fields("network create --config-only --subnet 192.168.79.0/24 --ip-range 192.168.79.16/30 -o parent=eth0 same")...)
 	}
 	harness.Docker(t, h1, strings.Fields("network create -d macvlan --scope swarm --config-from same equal")...)
 	fillsRange(t, s, "alike", "equal", "192.168.79.")
 	harness.Shoal(t, h1, "service", "update", "--force", "--update-parallelism", "0", "alike") // in a full range
+	removeLocal(t, s, "alike", "equal")
+}
 
-	harness.Docker(t, h1, "service", "create", "-d", "--name", "lost", "--network", "lan", "--constraint", "node.hostname==h3", harness.Image)
-	harness.WaitFor(t, "the missing configuration to be reported", func() (string, bool) {
-		out := harness.Docker(t, h1, "service", "ps", "--no-trunc", "lost")
-		return out, strings.Contains(out, "needs the config-only network cfg")
-	})
-	harness.Docker(t, h1, "service", "rm", "lost", "client", "bridged", "default", "mixed", "mv_dns", "everywhere", "alike")
-	harness.Docker(t, h1, "network", "rm", "lan", "local", "front", "shared", "equal")
-	harness.WaitFor(t, "the engine's networks to be removed", func() (string, bool) {
-		out, err := h1.Docker(t.Context(), "network", "ls")
-		return out, err == nil && !strings.Contains(out, ".shoal-")
-	})
+// removeLocal removes services and their networks, and waits until no engine has a node-local one.
+func removeLocal(t *testing.T, s *harness.Site, services, networks string) {
+	t.Helper()
+	harness.Docker(t, s.Host(1), strings.Fields("service rm "+services)...)
+	harness.Docker(t, s.Host(1), strings.Fields("network rm "+networks)...)
+	for _, h := range s.Hosts() {
+		harness.WaitFor(t, "the networks of "+h.Name+" to be removed", func() (string, bool) {
+			out, err := h.Docker(t.Context(), "network", "ls")
+			return out, err == nil && !strings.Contains(out, ".shoal-")
+		})
+	}
 }
 
 // fillsRange starts a task on each node of a network whose range has three addresses.
