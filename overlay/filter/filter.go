@@ -163,7 +163,7 @@ func (f *Filter) replace() (changed int, err error) {
 		counts, _ = ReadCounters() // unreadable counters restart at zero
 	}
 	b.build(f.want, counts)
-	if err := f.commit(b); err != nil {
+	if err := f.commitKeepingPolicies(b); err != nil {
 		return 0, err
 	}
 	wakeup.Send(f.udpChanged) // the rules may have been missing
@@ -359,7 +359,7 @@ func Purge() error {
 		return fmt.Errorf("nftables: %w", err)
 	}
 	published, _ := conn.GetSetElements(newBatch(conn).known(setPorts)) // fails if there is no table
-	for _, t := range []*nftables.Table{{Name: TableName, Family: nftables.TableFamilyINet}, zonesTable()} {
+	for _, t := range []*nftables.Table{{Name: TableName, Family: nftables.TableFamilyINet}, zonesTable(), copyTable()} {
 		conn.AddTable(t) // so that there is one to delete
 		conn.DelTable(t)
 	}

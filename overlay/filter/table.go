@@ -153,8 +153,8 @@ func (b *batch) natChain(name string, hook *nftables.ChainHook, priority int) fu
 	}
 }
 
-// build makes the whole table in place of the one that there is.
-func (b *batch) build(w Want, counts map[string]uint64) {
+// reset replaces the table with one that has only the sets.
+func (b *batch) reset(w Want) {
 	b.conn.AddTable(b.table) // so that there is one to delete
 	b.conn.DelTable(b.table)
 	b.conn.AddTable(b.table)
@@ -170,6 +170,11 @@ func (b *batch) build(w Want, counts map[string]uint64) {
 		}
 		b.set(shape, elements[name])
 	}
+}
+
+// build makes the whole table in place of the one that there is.
+func (b *batch) build(w Want, counts map[string]uint64) {
+	b.reset(w)
 	b.guard(w)
 	b.mark(w)
 	b.addCounters(w.Counters, counts)
