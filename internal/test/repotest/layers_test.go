@@ -197,7 +197,7 @@ func homes() map[string][]string {
 		"github.com/urfave/cli":               {"cli/command"},
 		"github.com/compose-spec/compose-go":  {"cli/load/compose"},
 		"github.com/sirupsen/logrus":          {"cli/load/compose"}, // to silence compose-go; there is one logger: log/slog
-		"go.yaml.in/yaml":                     {"core/specdiff", "internal/text/yamlalias", "cli/load/compose", "cli/format", "cli/load/chart", "cli/load/kube", "cli/command/cluster"},
+		"go.yaml.in/yaml":                     {"core/specdiff", "internal/text/yamlalias", "cli/load/compose", "cli/format", "cli/load/chart", "cli/load/kube", "cli/load/recovery", "cli/command/cluster"},
 		"helm.sh/helm":                        {"cli/load/chart"},
 		"k8s.io/apimachinery":                 {"cli/load/chart", "cli/load/kube"},
 		"k8s.io/api":                          {"cli/load/kube"},
