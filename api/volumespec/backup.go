@@ -21,15 +21,21 @@ type BackupSchedule struct {
 	Verify     time.Duration `json:",omitempty"` // DefaultVerify
 }
 
-// BackupPolicy backs up the volumes of a claim.
+// BackupPolicy backs up the volumes of a claim. Unset fields have the defaults that apply to every other volume.
 type BackupPolicy struct {
-	To string // the name of a stored repository
+	To string // the name of a stored repository, or NoBackups; unset, the oldest repository
 	BackupSchedule
 	// VerifyCommand runs on the restored data, in the image of the volume's service.
 	VerifyCommand []string `json:",omitempty"`
 	// VerifyStart makes each verification start the volume's service on the restored data.
 	VerifyStart bool `json:",omitempty"`
 }
+
+// NoBackups as the To of a policy without a Schedule turns backups off.
+const NoBackups = "none"
+
+// IsOff reports whether the policy, which may be nil, turns backups off.
+func (b *BackupPolicy) IsOff() bool { return b != nil && b.To == NoBackups && b.Schedule == "" }
 
 // BackupCheck says what is known of whether a backup restores.
 type BackupCheck string
@@ -103,8 +109,9 @@ type StoredRepository struct {
 type RepositoryStatus struct {
 	StoredRepository
 	Backups  BackupStatus    // of the cluster's state
-	Claims   []string        `json:",omitempty"` // that are backed up to it
-	Problems []BackupProblem `json:",omitempty"` // also those of the claims
+	Claims   []string        `json:",omitempty"` // that name it
+	Volumes  []string        `json:",omitempty"` // that are backed up to it, with one reference for each set
+	Problems []BackupProblem `json:",omitempty"` // also those of the volumes
 }
 
 // BackupProblemKind classifies a BackupProblem.
@@ -130,7 +137,7 @@ func (p BackupProblem) String() string { return p.Object + ": " + p.Message }
 
 // Verify restores a backup of a volume, with the rest of its set, to a temporary location.
 type Verify struct {
-	Repository *Repository `json:",omitempty"` // unset, that of the claim's policy
+	Repository *Repository `json:",omitempty"` // unset, that of the volume's schedule
 	Backup     string      `json:",omitempty"` // ID; unset, the newest
 	// Start also starts the volume's service on the restored data, without a network.
 	Start bool `json:",omitempty"`

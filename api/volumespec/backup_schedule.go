@@ -1,6 +1,7 @@
 package volumespec
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -17,6 +18,20 @@ const (
 func (s BackupSchedule) Timetable() (*jobspec.Timetable, error) {
 	return jobspec.NewTimetable(s.TimeZone, s.Schedule)
 }
+
+// WithDefaults fills in a cron expression and the retention, where they are unset.
+func (s BackupSchedule) WithDefaults(schedule string) BackupSchedule {
+	s.Schedule = cmp.Or(s.Schedule, schedule)
+	if s.Keep == 0 && s.KeepDaily == 0 && s.KeepWeekly == 0 {
+		s.Keep = 7
+		s.KeepDaily = 7
+		s.KeepWeekly = 4
+	}
+	return s
+}
+
+// Validate returns the first mistake in the keys that are set.
+func (b BackupPolicy) Validate() error { return b.WithDefaults("@daily").Validate() }
 
 // Validate returns the first mistake in the schedule or its retention.
 func (s BackupSchedule) Validate() error {

@@ -89,7 +89,8 @@ const (
 	LabelShareable  = "shoal.volume.shareable"    // "true": any tasks may write at once
 )
 
-// LabelBackup with the value "false", on a claim or a mount, keeps a volume out of the backups of its tasks' other volumes.
+// LabelBackup with the value "false", on a claim or a mount, keeps a volume out of all backups but those of its own
+// policy. On a container, it applies to its anonymous volumes and host directories.
 const LabelBackup = "shoal.volume.backup"
 
 // LabelSnapshot with the value "false", on a claim, a mount or a container, turns off the snapshots before changes.
@@ -158,6 +159,12 @@ type Location struct {
 	// directory Path itself, or a Docker volume with driver options.
 	External bool  `json:",omitempty"`
 	Size     int64 `json:",omitempty"` // requested; 0: none
+}
+
+// IsCopyable is false for data that shoal cannot reach: that of a plugin, or of a Docker volume with driver options.
+func (l Location) IsCopyable() bool {
+	hasDriverOptions := l.Traits().Plain && l.External
+	return !l.Traits().Opaque && !hasDriverOptions
 }
 
 // Repository is a restic repository. Credentials are the names of shoal secrets.

@@ -47,7 +47,9 @@ type Volume struct {
 	// FailoverReady means that the volume would fail over if the node were lost now.
 	FailoverReady bool            `json:",omitempty"`
 	LastFailover  *FailoverRecord `json:",omitempty"`
-	Backups       *BackupStatus   `json:",omitempty"` // if its claim schedules backups
+	Backups       *BackupStatus   `json:",omitempty"` // if it has a backup schedule
+	BackupTo      string          `json:",omitempty"` // the repository of that schedule
+	BackupOff     bool            `json:",omitempty"` // it has none, because a user has turned its backups off
 
 	Disk *DiskStatus `json:",omitempty"` // of a CSI driver
 }

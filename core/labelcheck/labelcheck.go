@@ -77,7 +77,7 @@ func (f Format) advise(at Place, key string) string {
 		return "shoal has no such label; it reads " + prefix + strings.Join(slices.Sorted(maps.Keys(homes())), ", "+prefix)
 	case want == "", at == Container && want == key && strings.HasPrefix(key, traefikPrefix): // managers read those too
 		return ""
-	case at == Container && (key == prefix+"volume.on-node-loss" || key == prefix+"volume.shareable"): // defaults for its volumes
+	case at == Container && (key == prefix+"volume.on-node-loss" || key == prefix+"volume.shareable" || key == prefix+"volume.backup"): // defaults for its volumes
 		return ""
 	case !offered && want == prefix+"backup" && at == Volume:
 		return "use the key backup in the x-claim of a volume, or the label shoal.volume.backup=false to leave it out of backups"

@@ -39,28 +39,34 @@ func scheduleFlags(f *command.Flags, prefix, usage string) func(*volumespec.Back
 // backupFlags is scheduleFlags for the policy of a claim.
 func backupFlags(f *command.Flags) func(*volumespec.Claim) error {
 	var to, check string
-	f.Text(&to, "backup-to", `Stored repository for scheduled backups; "none" removes the schedule`)
+	f.Text(&to, "backup-to", `Stored repository for scheduled backups; "none" ends them, and "" restores the defaults`)
 	f.Text(&check, "backup-verify-command", "Command to run with sh -c on restored data, in the service's image")
 	var start bool
 	f.Toggle(&start, "backup-verify-start", "Start the service on the restored data in each verification, without a network")
 	applySchedule := scheduleFlags(f, "backup-", `Cron expression for backups, such as "0 3 * * *"`)
 	return func(c *volumespec.Claim) error {
-		b := &volumespec.BackupPolicy{}
-		if to != noBackups {
-			b = cmp.Or(c.Backup, b)
-			b.To = cmp.Or(to, b.To)
+		hasOptions := f.Changed("backup-schedule", "backup-tz", "backup-keep", "backup-keep-daily", "backup-keep-weekly",
+			"backup-verify", "backup-verify-command", "backup-verify-start")
+		switch {
+		case to == volumespec.NoBackups && hasOptions:
+			return errors.New("--backup-to none cannot be combined with other --backup options")
+		case to == volumespec.NoBackups:
+			c.Backup = &volumespec.BackupPolicy{To: to}
+			return nil
+		case to == "" && f.Changed("backup-to"):
+			c.Backup = nil
 		}
+		if to == "" && !hasOptions {
+			return nil
+		}
+		if c.Backup == nil || c.Backup.IsOff() {
+			c.Backup = &volumespec.BackupPolicy{}
+		}
+		b := c.Backup
+		b.To = cmp.Or(to, b.To)
 		applySchedule(&b.BackupSchedule)
 		set(f, "backup-verify-command", &b.VerifyCommand, option.ShellCommand(check))
 		set(f, "backup-verify-start", &b.VerifyStart, start)
-		switch {
-		case b.To != "":
-			c.Backup = b
-		case b.BackupSchedule != volumespec.BackupSchedule{} || check != "" || start:
-			return errors.New("the --backup options require --backup-to REPOSITORY")
-		default:
-			c.Backup = nil
-		}
 		return nil
 	}
 }

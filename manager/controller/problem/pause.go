@@ -8,6 +8,8 @@ import (
 
 	"shoal/api/volumespec"
 	"shoal/internal/text/shellword"
+	"shoal/manager/controller/volume/operation"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 
@@ -26,7 +28,7 @@ const (
 func longPauses(f facts) (found []condition) {
 	for p := range f.view.PersistentVolumes("") {
 		pauses := p.LongPauses
-		if pauses == nil || pauses.Count < minLongPauses || !p.Live() || !isCopiedOnSchedule(f.view.ClaimOf(p)) {
+		if pauses == nil || pauses.Count < minLongPauses || !p.Live() || !isCopiedOnSchedule(f.view, p) {
 			continue
 		}
 		c := ofVolume(f.view, p, "pause/"+p.ID)
@@ -56,11 +58,9 @@ func longPauses(f facts) (found []condition) {
 	return found
 }
 
-func isCopiedOnSchedule(claim *state.VolumeClaim) bool {
-	if claim == nil {
-		return false
-	}
-	return claim.Spec.Snapshots != nil || claim.Spec.Standby != nil || claim.Spec.Backup != nil
+func isCopiedOnSchedule(v *state.View, p *state.PersistentVolume) bool {
+	_, isBackedUp := query.VolumeBackups(v, p)
+	return isBackedUp || len(operation.Schedules(v, p)) > 0
 }
 
 // roomySize returns a size in whole GiB that has room for twice the data.

@@ -144,6 +144,9 @@ func emptyBackup(v *state.View, s query.BackupSubject) []condition {
 	if s.Volume == nil || last.ID == "" || last.Bytes > 0 || len(binding.Services(v, s.Volume)) == 0 {
 		return nil
 	}
+	if isAsked := query.Deref(v.ClaimOf(s.Volume)).Spec.Backup != nil; !isAsked && s.Record.LargerID == "" {
+		return nil // many volumes are empty until their first upload
+	}
 	c := ofVolume(v, s.Volume, "empty-backup/"+s.Name)
 	if !isInUse(v, s.Volume) {
 		return []condition{unknown(c.key)}

@@ -53,15 +53,27 @@ func resolveClass(v *state.View, spec *volumespec.Claim) error {
 			"standby requires a class that keeps data on one node, but class %s uses shared storage", class.Name))
 	case spec.Topology != nil && !class.Traits().Attachable:
 		return apierr.At("Topology", apierr.Invalid("topology requires a CSI class, and class %s has the driver %s; use constraints", class.Name, class.Driver))
-	case spec.Backup != nil && v.Whole().BackupRepository(spec.Backup.To) == nil:
-		return apierr.At("Backup", apierr.Invalid(
-			`backup.to: unknown repository %q; an admin adds it with "shoal volume repository create"`, spec.Backup.To))
-	case spec.Backup != nil && class.Traits().Opaque:
-		return apierr.At("Backup", apierr.Invalid("backup is not available for class %s, whose plugin manages the data", class.Name))
 	case class.Traits().Opaque && (spec.Snapshots != nil || spec.Owner != ""):
 		return apierr.At("Class", apierr.Invalid("snapshots and owner are not available for class %s, whose plugin manages the data", class.Name))
 	}
-	return apierr.At("Failover", checkFailoverClass(spec, class))
+	return cmp.Or(apierr.At("Backup", resolveBackup(v, spec, class)), apierr.At("Failover", checkFailoverClass(spec, class)))
+}
+
+func resolveBackup(v *state.View, spec *volumespec.Claim, class volumespec.Class) error {
+	b := spec.Backup
+	hasDefaults := v.HasLevel(query.DefaultBackupLevel)
+	switch {
+	case b.IsOff() && !hasDefaults: // the previous release reads it as the name of a repository
+		spec.Backup = nil
+	case b == nil, b.IsOff():
+	case b.To != "" && v.Whole().BackupRepository(b.To) == nil:
+		return apierr.Invalid(`backup.to: unknown repository %q; omit it, or name one from "shoal volume repository ls"`, b.To)
+	case class.Traits().Opaque:
+		return apierr.Invalid("backup is not available for class %s, whose plugin manages the data", class.Name)
+	case !hasDefaults && (b.To == "" || b.BackupSchedule.Validate() != nil):
+		return apierr.Invalid(`backup requires to, schedule and keep until the upgrade is finalized: run "shoal cluster finalize"`)
+	}
+	return nil
 }
 
 func adoptCopies(v *state.View, claim *state.VolumeClaim) (changes []state.Change, err error) {

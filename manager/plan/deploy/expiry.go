@@ -33,7 +33,7 @@ func namedAfter(stack string) func(volume string) bool {
 	return func(volume string) bool { return strings.HasPrefix(volume, stack+"_") }
 }
 
-// tracksAllData reports whether a stack has written only to volumes that are named after it and have no backup schedule.
+// tracksAllData reports whether a stack has written only to volumes that are named after it and have no backups.
 func tracksAllData(v *state.View, stack string) bool {
 	var specs []swarm.TaskSpec
 	for r := range v.StackRevisions(stack) {
@@ -44,9 +44,15 @@ func tracksAllData(v *state.View, stack string) bool {
 	for s := range v.ServicesOfStack(stack) {
 		specs = append(specs, s.Spec.TaskTemplate)
 	}
+	for p := range v.PersistentVolumes("") {
+		if _, isScheduled := query.VolumeBackups(v, p); namedAfter(stack)(p.Name) && (isScheduled || !p.BackupAt.IsZero()) {
+			return false
+		}
+	}
 	isHostPath := func(m mount.Mount) bool { return m.Type == mount.TypeBind && !m.ReadOnly }
 	isUntracked := func(m binding.Mount) bool {
-		isScheduled := query.Deref(v.VolumeClaim(m.Source)).Spec.Backup != nil
+		policy := query.Deref(v.VolumeClaim(m.Source)).Spec.Backup
+		isScheduled := policy != nil && !policy.IsOff()
 		return m.Remote || isScheduled || !namedAfter(stack)(m.Source)
 	}
 	return len(specs) > 0 && !slices.ContainsFunc(specs, func(t swarm.TaskSpec) bool {

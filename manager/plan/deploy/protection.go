@@ -39,7 +39,7 @@ const (
 // protections lists failover before the standby that it needs.
 func protections() []protection {
 	return []protection{
-		protectionAt("backup", "--backup-to none", func(c *volumespec.Claim) **volumespec.BackupPolicy { return &c.Backup }),
+		protectionAt("backup", "--backup-to ''", func(c *volumespec.Claim) **volumespec.BackupPolicy { return &c.Backup }),
 		protectionAt(failoverKey, removeFailover, func(c *volumespec.Claim) **volumespec.Failover { return &c.Failover }),
 		protectionAt("quiesce", "--quiesce-pre '' --quiesce-post '' --quiesce-timeout 0 --quiesce-pause-timeout 0",
 			func(c *volumespec.Claim) **volumespec.Quiesce { return &c.Quiesce }),

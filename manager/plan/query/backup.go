@@ -14,6 +14,8 @@ import (
 const (
 	// backupStartGrace is how late a backup may start. It covers a reboot.
 	backupStartGrace = 15 * time.Minute
+	// backupTurnGrace replaces it for a backup that waits for the others of its node.
+	backupTurnGrace = 12 * time.Hour
 	// backupRunGrace is how long a backup may run beyond the next scheduled time.
 	backupRunGrace = time.Hour
 	// upkeepGrace is how late retention and verification may be. They wait for locks and for other operations.
@@ -27,18 +29,21 @@ func BackupTimetable(s volumespec.BackupSchedule) (*jobspec.Timetable, error) {
 
 // BackupSubject is a volume or the cluster's state, with its backups in one repository.
 type BackupSubject struct {
-	Name   string                  // NAME, NAME.REPLICA or volumespec.ClusterState
+	Name   string                  // NAME, NAME.REPLICA, NAME@NODE or volumespec.ClusterState
 	Volume *state.PersistentVolume // nil for the cluster's state
 	Policy volumespec.BackupPolicy
 	Record state.BackupRecord
+	// IsDefault means that no user has chosen the time, so its backups take turns with the others of its node.
+	IsDefault bool
 }
 
 // VolumeBackups returns the subject of a volume, and whether it has a schedule.
 func VolumeBackups(v *state.View, p *state.PersistentVolume) (BackupSubject, bool) {
 	s := BackupSubject{Name: strings.TrimSuffix(p.Name+"."+p.Replica, "."), Volume: p, Record: p.Backups}
-	if claim := v.ClaimOf(p); claim != nil && claim.Spec.Backup != nil {
-		s.Policy = *claim.Spec.Backup
+	if !p.Claimed {
+		s.Name = BackupName(v.Whole(), p)
 	}
+	s.Policy, s.IsDefault = backupPolicyOf(v.Whole(), p)
 	return s, s.Policy.Schedule != ""
 }
 
@@ -59,13 +64,17 @@ func BackupSubjects(v *state.View) (subjects []BackupSubject) {
 		}
 	}
 	seen := map[string]bool{}
-	for claim := range v.VolumeClaims() {
-		for _, p := range v.VolumesOfClaim(claim.Spec.Name) {
-			if s, ok := VolumeBackups(v, p); ok && !seen[s.Name] && s.Record.Series != "" {
-				subjects, seen[s.Name] = append(subjects, s), true
-			}
+	repositories := len(subjects)
+	for p := range v.PersistentVolumes("") {
+		if p.Backups.Series == "" {
+			continue
+		}
+		if s, ok := VolumeBackups(v, p); ok && !seen[s.Name] {
+			subjects = append(subjects, s)
+			seen[s.Name] = true
 		}
 	}
+	slices.SortFunc(subjects[repositories:], func(a, b BackupSubject) int { return cmp.Compare(a.Name, b.Name) })
 	return subjects
 }
 
@@ -95,6 +104,9 @@ func (s BackupSubject) Running(v *state.View, kind string) bool {
 func (s BackupSubject) OverdueAt(v *state.View) time.Time {
 	if s.Running(v, state.OperationBackup) {
 		return s.Next(s.Record.DueAt).Add(backupRunGrace)
+	}
+	if s.IsDefault {
+		return s.Record.DueAt.Add(backupTurnGrace)
 	}
 	return s.Record.DueAt.Add(backupStartGrace)
 }
@@ -167,6 +179,7 @@ func Repositories(v *state.View, now time.Time) []volumespec.RepositoryStatus {
 	for r := range v.BackupRepositories() {
 		list = append(list, volumespec.RepositoryStatus{
 			StoredRepository: r.Spec, Backups: r.Backups.BackupStatus, Claims: ClaimsBackedUpTo(v, r.Spec.Name),
+			Volumes:  VolumesBackedUpTo(v, r.Spec.Name),
 			Problems: slices.DeleteFunc(slices.Clone(problems), func(p volumespec.BackupProblem) bool { return p.Repository != r.Spec.Name }),
 		})
 	}
@@ -176,7 +189,7 @@ func Repositories(v *state.View, now time.Time) []volumespec.RepositoryStatus {
 // ClaimsBackedUpTo returns the names of the claims that use a repository.
 func ClaimsBackedUpTo(v *state.View, repository string) (names []string) {
 	for c := range v.VolumeClaims() {
-		if c.Spec.Backup != nil && c.Spec.Backup.To == repository {
+		if c.Spec.Backup != nil && !c.Spec.Backup.IsOff() && c.Spec.Backup.To == repository {
 			names = append(names, c.Spec.Name)
 		}
 	}

@@ -168,7 +168,9 @@ func PresentVolume(v *state.View, p *state.PersistentVolume, usage Usage) volume
 	if s, ok := VolumeBackups(v, p); ok {
 		_, problem := s.recordedProblem()
 		out.Backups, out.Message = &s.Record.BackupStatus, cmp.Or(out.Message, problem)
+		out.BackupTo = s.Policy.To
 	}
+	out.BackupOff = out.Backups == nil && IsLeftOutOfBackups(v, p)
 	if used, ok := usage(p.ID); ok {
 		out.Used = &used
 	}

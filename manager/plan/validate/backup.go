@@ -5,7 +5,7 @@ import (
 	"shoal/internal/apierr"
 )
 
-// BackupSchedule checks the schedule of a claim or of the cluster's state.
+// BackupSchedule checks the schedule of the cluster's state.
 func BackupSchedule(s volumespec.BackupSchedule) error {
 	if err := s.Validate(); err != nil {
 		return apierr.Invalid("%v", err)
@@ -14,11 +14,11 @@ func BackupSchedule(s volumespec.BackupSchedule) error {
 }
 
 func checkBackup(b *volumespec.BackupPolicy) error {
-	switch {
-	case b == nil:
+	if b == nil {
 		return nil
-	case b.To == "":
-		return apierr.Invalid(`backup.to is required: name a repository from "shoal volume repository ls"`)
 	}
-	return BackupSchedule(b.BackupSchedule)
+	if err := b.Validate(); err != nil {
+		return apierr.Invalid("%v", err)
+	}
+	return nil
 }

@@ -18,7 +18,7 @@ func Obstacle(v *state.View, p *state.PersistentVolume) string {
 	l := p.Location
 	writers := WriterNodes(v, p)
 	switch {
-	case l.Traits().Opaque || l.Traits().Plain && l.External:
+	case !l.IsCopyable():
 		return "its data is outside the engine's storage"
 	case p.Phase != volumespec.Ready:
 		return "it is " + string(p.Phase)

@@ -11,6 +11,7 @@ import (
 
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 
@@ -128,7 +129,7 @@ func describeChoice(b volumespec.Backup) string {
 // lookupName removes the node from a backup's name if it is only a marker.
 func lookupName(backup string) string {
 	name, _, _ := strings.Cut(backup, "@")
-	if _, _, ok := cutReplica(name); ok {
+	if _, _, ok := query.CutReplica(name); ok {
 		return name
 	}
 	return backup

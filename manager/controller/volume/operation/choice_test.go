@@ -15,7 +15,7 @@ import (
 
 func TestRestoreChoosesNoDamagedBackup(t *testing.T) {
 	withSets(t, func(w *world) {
-		w.addVolume("db")
+		w.addVolume("db", withPolicy(volumespec.BackupPolicy{To: volumespec.NoBackups}))
 		sound := w.run(backUp("db", toOffsite())).BackupID
 		elapse(time.Minute)
 		damaged := w.run(backUp("db", toOffsite())).BackupID

@@ -37,7 +37,7 @@ const (
 // drillService returns the service that a drill of p starts, or nil.
 func drillService(v *state.View, p *state.PersistentVolume) *state.Service {
 	for _, s := range slices.AppendSeq(binding.Services(v, p), v.ServicesMounting(p.Name)) {
-		if isLongRunning(s) && !onlyReads(s, p) {
+		if query.IsLongRunning(s) && !query.OnlyReads(s, p) {
 			return s
 		}
 	}
@@ -59,9 +59,6 @@ func hasPassedDrill(v *state.View, volumeID string) bool {
 	return p.Backups.DrillPassed
 }
 
-// scratchName is that of the volume on which the task of a drill finds a restored backup.
-func scratchName(locationID string) string { return "verify-" + locationID }
-
 func drillJobID(op *state.VolumeOperation) string { return binding.DeriveID("drill", op.ID) }
 
 // planDrill turns the restored locations into volumes, and creates the temporary service that mounts them.
@@ -79,9 +76,9 @@ func planDrill(v *state.View, op *state.VolumeOperation, now time.Time) ([]state
 		}
 		slot, _ := binding.SlotNumber(p)
 		d.Slot = cmp.Or(d.Slot, int(slot)) //nolint:gosec // the API bounds it
-		d.Scratch[p.Name] = cmp.Or(d.Scratch[p.Name], scratchName(part.To.ID))
+		d.Scratch[p.Name] = cmp.Or(d.Scratch[p.Name], query.ScratchName(part.To.ID))
 		changes = append(changes, state.Put(&state.PersistentVolume{
-			ID: part.To.ID, Name: scratchName(part.To.ID), Phase: volumespec.Ready, Location: part.To, Inactive: true,
+			ID: part.To.ID, Name: query.ScratchName(part.To.ID), Phase: volumespec.Ready, Location: part.To, Inactive: true,
 			Hostname: v.Hostname(part.To.NodeID), Class: p.Class, Operation: op.ID,
 		}))
 	}

@@ -61,6 +61,7 @@ func TestDrill(t *testing.T) {
 				w.addVolume("wal")
 				w.addService("pg", mounts("db", "wal"))
 				w.run(backUp("db", toOffsite()))
+				elapse(10 * time.Second) // for the scheduled verification
 				op := w.start(w.verify("db", volumespec.Verify{Start: true}))
 				c.happen(w, op)
 				op = w.wait(op)

@@ -114,7 +114,7 @@ func restartingTasks(v *state.View, op *state.VolumeOperation) int {
 	for _, part := range op.Parts {
 		for t := range v.TasksOfVolume(part.VolumeID) {
 			isWanted := t.Desired <= taskstate.Running && !down(v, t.NodeID)
-			if isWanted && isLongRunning(v.Service(t.ServiceID)) {
+			if isWanted && query.IsLongRunning(v.Service(t.ServiceID)) {
 				wanted[place{t.ServiceID, t.Slot}] = true
 			}
 		}

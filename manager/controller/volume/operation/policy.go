@@ -65,20 +65,33 @@ func touchedVolumes(v *state.View, events []state.Event, dirty map[string]bool) 
 		switch o := e.Object().(type) {
 		case *state.PersistentVolume:
 			dirty[o.ID] = true
+			if e.Old == nil || e.New == nil || !o.Live() { // the name of a backup depends on the other copies
+				markVolumes(v.VolumesNamed(o.Name), dirty)
+			}
 		case *state.VolumeSnapshot:
 			dirty[o.VolumeID] = true
 		case *state.VolumeOperation:
 			markParts(o, dirty)
 		case *state.BackupRepository:
-			if old, _ := e.Old.(*state.BackupRepository); old == nil || old.Spec.URL != o.Spec.URL {
+			if old, _ := e.Old.(*state.BackupRepository); old == nil || e.New == nil || old.Spec.URL != o.Spec.URL {
 				markVolumes(v.PersistentVolumes(""), dirty)
 			}
+		case *state.Cluster:
+			if old, _ := e.Old.(*state.Cluster); old == nil || old.FeatureLevel != o.FeatureLevel {
+				markVolumes(v.PersistentVolumes(""), dirty)
+			}
+		case *state.Service: // its labels and mounts decide what is backed up, and with what
+			if old, _ := e.Old.(*state.Service); old == nil || e.New == nil || !state.SameJSON(old.Spec.TaskTemplate.ContainerSpec, o.Spec.TaskTemplate.ContainerSpec) {
+				markVolumes(slices.Values(binding.WrittenBy(v, &o.Spec)), dirty)
+			}
 		case *state.Node:
-			if old, _ := e.Old.(*state.Node); old != nil && old.Spec.Availability != o.Spec.Availability {
+			if old, _ := e.Old.(*state.Node); old != nil && (e.New == nil || old.Spec.Availability != o.Spec.Availability) {
 				markVolumes(v.VolumesOfNode(o.ID), dirty)
 			}
 		case *state.VolumeClaim:
-			markVolumes(v.VolumesNamed(o.Spec.Name), dirty)
+			for p := range v.VolumesNamed(o.Spec.Name) { // the rest of a set shares its backup schedule
+				markVolumes(slices.Values(query.TaskVolumes(v, p)), dirty)
+			}
 		}
 	}
 }
@@ -105,7 +118,7 @@ func (pl *Planner) applyPolicies(volumeID string) (due time.Time, refused *state
 	if due = pl.collect(volumeID, p); len(pl.changes) > 0 || p == nil {
 		return due, nil
 	}
-	if due = controller.Earlier(due, pl.applyHistory(p)); len(pl.changes) > 0 || pl.v.ClaimOf(p) == nil {
+	if due = controller.Earlier(due, pl.applyHistory(p)); len(pl.changes) > 0 || !p.Live() {
 		return due, nil
 	}
 	for kind, every := range intervals(pl.v.ClaimOf(p)) {
@@ -127,9 +140,12 @@ func (pl *Planner) applyPolicies(volumeID string) (due time.Time, refused *state
 	return controller.Earlier(due, next), refused
 }
 
-// intervals yields the types of a claim's background operations, and their intervals.
+// intervals yields the types of a claim's background operations, and their intervals. claim may be nil.
 func intervals(claim *state.VolumeClaim) iter.Seq2[string, time.Duration] {
 	return func(yield func(string, time.Duration) bool) {
+		if claim == nil {
+			return
+		}
 		if s := claim.Spec.Snapshots; s != nil && !yield(typeSnapshot, s.Every) {
 			return
 		}
@@ -149,11 +165,7 @@ type Schedule struct {
 
 // Schedules returns those that the claim of a volume has.
 func Schedules(v *state.View, p *state.PersistentVolume) (schedules []Schedule) {
-	claim := v.ClaimOf(p)
-	if claim == nil {
-		return nil
-	}
-	for kind, every := range intervals(claim) {
+	for kind, every := range intervals(v.ClaimOf(p)) {
 		s := Schedule{Type: kind, Every: every}
 		if newest := newestCopy(v, p.ID, kind); newest != nil {
 			s.NewestAt = newest.TakenAt
@@ -213,7 +225,7 @@ func (pl *Planner) mustWait(p *state.PersistentVolume, kind string) bool {
 	if p.Phase != volumespec.Ready || p.Inactive || p.Location.Driver.Local() && !ready(pl.v.Node(p.Location.NodeID)) {
 		return true
 	}
-	members := backupSet(pl.v, p)
+	members := query.BackupSet(pl.v, p)
 	if kind == typeStandby {
 		members = group(pl.v, p)
 	}
@@ -250,7 +262,7 @@ func snapshotSet(v *state.View, p *state.PersistentVolume) []*state.PersistentVo
 	every := func(m *state.PersistentVolume) time.Duration {
 		return query.Deref(query.Deref(v.ClaimOf(m)).Spec.Snapshots).Every
 	}
-	return slices.DeleteFunc(backupSet(v, p), func(m *state.PersistentVolume) bool { return every(m) != every(p) })
+	return slices.DeleteFunc(query.BackupSet(v, p), func(m *state.PersistentVolume) bool { return every(m) != every(p) })
 }
 
 // runPolicy starts a background operation, or records and returns why it cannot start.

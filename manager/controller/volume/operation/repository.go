@@ -14,7 +14,6 @@ import (
 	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 	"shoal/manager/plan/query"
-	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
 )
 
@@ -57,29 +56,6 @@ func secretText(v *state.View, name string) (string, error) {
 		return "", apierr.Invalid("secret %s is empty", name)
 	}
 	return text, nil
-}
-
-// backupName identifies a volume in a repository, independently of the cluster. The copies
-// of a plain volume are told apart by their slot or, if that is not enough, by their node. The node
-// also marks a name that only looks like that of a replica.
-func backupName(v *state.View, p *state.PersistentVolume) string {
-	if p.Replica != "" {
-		return p.Name + "." + p.Replica
-	}
-	if _, _, ok := cutReplica(p.Name); ok {
-		return p.Name + "@" + p.Hostname
-	}
-	replica, name := binding.ReplicaOf(p), p.Name
-	for other := range v.VolumesNamed(p.Name) {
-		switch {
-		case other.ID == p.ID || !other.Live() || p.Claimed:
-		case replica == "" || replica == binding.ReplicaOf(other): // each service has a replica with that number
-			return p.Name + "@" + p.Hostname
-		default:
-			name = p.Name + "." + replica
-		}
-	}
-	return name
 }
 
 // ListBackups reads a repository from the named node, or from any node that has restic.

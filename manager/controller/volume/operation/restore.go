@@ -3,8 +3,6 @@ package operation
 import (
 	"cmp"
 	"fmt"
-	"path"
-	"strconv"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -12,7 +10,6 @@ import (
 	"shoal/api/volumespec"
 	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
-	"shoal/internal/id"
 	"shoal/manager/plan/control"
 	"shoal/manager/plan/query"
 	"shoal/manager/plan/validate"
@@ -55,7 +52,7 @@ func (pl *Planner) restoreVolume(ref string, r volumespec.Restore, backup Found)
 // later adopts it. NAME.NUMBER is a replica of NAME, unless plain is set.
 func (pl *Planner) newVolume(name string, plain bool) (*state.PersistentVolume, error) {
 	p := &state.PersistentVolume{ID: pl.newID(), Name: name, Phase: volumespec.Pending}
-	if base, replica, ok := cutReplica(name); ok && pl.v.VolumeClaim(name) == nil && (!plain || pl.v.VolumeClaim(base) != nil) {
+	if base, replica, ok := query.CutReplica(name); ok && pl.v.VolumeClaim(name) == nil && (!plain || pl.v.VolumeClaim(base) != nil) {
 		p.Name, p.Replica, p.Class = base, replica, volumespec.DefaultClass
 	}
 	switch claim := pl.v.VolumeClaim(p.Name); {
@@ -66,12 +63,6 @@ func (pl *Planner) newVolume(name string, plain bool) (*state.PersistentVolume, 
 	default:
 		return pl.volumeOfClaim(claim, p.Replica)
 	}
-}
-
-func cutReplica(ref string) (name, replica string, ok bool) {
-	replica = strings.TrimPrefix(path.Ext(ref), ".")
-	slot, err := strconv.Atoi(replica)
-	return strings.TrimSuffix(ref, "."+replica), replica, err == nil && slot >= 0 && strconv.Itoa(slot) == replica || id.Valid(replica)
 }
 
 func (pl *Planner) volumeOfClaim(claim *state.VolumeClaim, replica string) (*state.PersistentVolume, error) {

@@ -9,6 +9,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
+	"shoal/manager/plan/query"
 	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
 )
@@ -141,7 +142,7 @@ func (pl *Planner) snapshotsWith(p *state.PersistentVolume, name string) (others
 
 // backupsWith leaves out the volumes that have gone their own way since the backup.
 func (pl *Planner) backupsWith(p *state.PersistentVolume, r volumespec.Restore, backup Found) (others []restored, _ error) {
-	members := taskVolumes(pl.v, p)[1:]
+	members := query.TaskVolumes(pl.v, p)[1:]
 	services := users(pl.v, p)
 	for _, b := range backup.others() {
 		ref := lookupName(b.Volume)
@@ -156,7 +157,7 @@ func (pl *Planner) backupsWith(p *state.PersistentVolume, r volumespec.Restore, 
 		theirs := users(pl.v, other)
 		sharesService := slices.ContainsFunc(theirs, func(s *state.Service) bool { return slices.Contains(services, s) })
 		areUnused := len(services) == 0 && len(theirs) == 0
-		belongs := member != nil || (sharesService || areUnused) && !isExcluded(pl.v, other)
+		belongs := member != nil || (sharesService || areUnused) && !query.IsLeftOutOfBackups(pl.v, other)
 		if belongs && err != nil {
 			return nil, err
 		}

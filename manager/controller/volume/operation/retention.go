@@ -115,7 +115,7 @@ func expiredOfSeries(backups []volumespec.Backup, s query.BackupSubject, sizes s
 	var takenAlong []string
 	var complete, incomplete []volumespec.Backup // the latter must not displace the former
 	for _, b := range backups {
-		isOwn := lookupName(b.Volume) == s.Name
+		isOwn := lookupName(b.Volume) == lookupName(s.Name)
 		switch {
 		case isOwn && sizes.lacksPartOf(b):
 			incomplete = append(incomplete, b)

@@ -21,6 +21,13 @@ const (
 	maxBackupRetry = time.Hour
 )
 
+const (
+	// minStateInterval lets a series of deploys share a backup of the state.
+	minStateInterval = 30 * time.Second
+	// commitTime covers the time between the stamp of a change and its appearance in a view.
+	commitTime = 2 * time.Second
+)
+
 // initializationTime is how long a database is given to create its files, if no check tells when it has.
 const initializationTime = volumespec.FirstBackupDelay
 
@@ -37,7 +44,7 @@ func (c *Controller) RunRepositories(ctx context.Context) error {
 		Touched: func(v *state.View, events []state.Event, dirty map[string]bool) {
 			for _, e := range events {
 				switch e.Object().(type) {
-				case *state.BackupRepository, *state.VolumeOperation, *state.Cluster, *state.NodeStorage, *state.Node, *state.Secret, *state.VolumeClaim:
+				case *state.BackupRepository, *state.VolumeOperation, *state.Cluster, *state.NodeStorage, *state.Node, *state.Secret, *state.Stack:
 					all(v, dirty)
 					return
 				}
@@ -88,7 +95,7 @@ func (pl *Planner) applyBackups(s query.BackupSubject) (due time.Time, refused *
 		case at.IsZero() || s.Running(pl.v, kind):
 		case at.After(pl.now):
 			due = controller.Earlier(due, at)
-		case backupsPaused(pl.v) || kind == typeBackup && pl.backupMustWait(s):
+		case backupsPaused(pl.v) || pl.awaitsTurn(s) || kind == typeBackup && pl.backupMustWait(s):
 			due = controller.Earlier(due, pl.now.Add(recheckEvery))
 		default:
 			return due, pl.runScheduled(s, kind)
@@ -107,6 +114,23 @@ func (pl *Planner) applyBackups(s query.BackupSubject) (due time.Time, refused *
 	return due, pl.start(op, nil)
 }
 
+// awaitsTurn reports whether a default schedule waits for another backup or verification of its node's volumes.
+// Each needs room for a copy of its data, and a small host must stay responsive.
+func (pl *Planner) awaitsTurn(s query.BackupSubject) bool {
+	if !s.IsDefault {
+		return false
+	}
+	for op := range pl.v.ActiveVolumeOperations() {
+		if len(op.Parts) == 0 || op.Type != typeBackup && op.Type != typeVerify {
+			continue
+		}
+		if p := pl.v.PersistentVolume(op.Parts[0].VolumeID); p != nil && p.Location.NodeID == s.Volume.Location.NodeID {
+			return true
+		}
+	}
+	return false
+}
+
 // backupMustWait is mustWait for a backup, whose first run also waits for the volume's tasks.
 func (pl *Planner) backupMustWait(s query.BackupSubject) bool {
 	if s.Volume == nil {
@@ -122,7 +146,7 @@ func (pl *Planner) backupMustWait(s query.BackupSubject) bool {
 func (pl *Planner) mayBeInitializing(p *state.PersistentVolume) bool {
 	for t := range pl.v.TasksOfVolume(p.ID) {
 		s := pl.v.Service(t.ServiceID)
-		isUnchecked := isLongRunning(s) && !hasCheck(pl.v, s)
+		isUnchecked := query.IsLongRunning(s) && !hasCheck(pl.v, s)
 		isYoung := pl.now.Sub(t.Status.At) < initializationTime
 		if isUnchecked && isYoung && pl.now.Sub(p.CreatedAt) < maxFirstStart {
 			return true
@@ -134,6 +158,9 @@ func (pl *Planner) mayBeInitializing(p *state.PersistentVolume) bool {
 // currentRecord adjusts a record to its policy. The first backup in a repository is due at once.
 func (pl *Planner) currentRecord(s query.BackupSubject) state.BackupRecord {
 	record, timetable := s.Record, strings.TrimSpace(s.Policy.Schedule+" "+s.Policy.TimeZone)
+	if s.Policy.Schedule == "" {
+		timetable = ""
+	}
 	if s.Volume != nil && s.Volume.Phase == volumespec.Pending {
 		return record
 	}
@@ -156,27 +183,22 @@ func (pl *Planner) currentRecord(s query.BackupSubject) state.BackupRecord {
 			record.DueAt = next
 		}
 	}
-	isWaiting := s.Volume == nil && record.Error == "" && record.DueAt.After(pl.now)
-	if isWaiting && generatedSince(pl.v, s.Policy.To, record.Last.TakenAt) {
-		record.DueAt = pl.now.UTC().Round(0)
+	if isWaiting := s.Volume == nil && record.Error == "" && record.DueAt.After(pl.now); isWaiting {
+		record.DueAt = controller.Earlier(record.DueAt, dueAfterDeploy(pl.v, record.Last.TakenAt))
 	}
 	return record
 }
 
-// generatedSince reports whether a stack that backs up to a repository has a generated secret that is newer than
-// the state there. After a rebuild, its data could not be used without it.
-func generatedSince(v *state.View, repository string, takenAt time.Time) bool {
-	for claim := range v.VolumeClaims() {
-		if query.Deref(claim.Spec.Backup).To != repository {
-			continue
-		}
-		for secret := range v.GeneratedSecrets(claim.Spec.Labels[stackspec.Label]) {
-			if secret.CreatedAt.After(takenAt) {
-				return true
-			}
+// dueAfterDeploy returns when to back up the state because a deploy has succeeded since its last backup, or the zero time.
+// A rebuild would otherwise combine newer data with the previous release and its secrets.
+func dueAfterDeploy(v *state.View, takenAt time.Time) (due time.Time) {
+	for s := range v.Stacks() {
+		committedBy := s.UpdatedAt.Add(commitTime)
+		if s.Phase == stackspec.Deployed && committedBy.After(takenAt) {
+			due = controller.Earlier(due, controller.Later(committedBy, takenAt.Add(minStateInterval)))
 		}
 	}
-	return false
+	return due.UTC().Round(0)
 }
 
 // putRecord also has retention applied if its settings have changed, which may be the way out of a full repository.

@@ -10,7 +10,6 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/runspec"
-	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/core/taskstate"
 	"shoal/core/volumerpc"
@@ -384,35 +383,5 @@ func TestRebuildNamesVolumesThatTheStateLacks(t *testing.T) {
 		w.Apply(append(PlanRebuild(w.View()), state.Delete(state.KindPersistentVolume, w.volume("new").ID))...)
 		elapse(time.Minute)
 		wantError(t, w.restoreLost().Result, `"shoal volume restore new --repo offsite"`)
-	})
-}
-
-func TestStateIsBackedUpAtOnceForAGeneratedSecret(t *testing.T) {
-	withRepository(t, func(w *world) {
-		w.addVolume("db", hourlyBackups)
-		w.editClaim("db", func(c *volumespec.Claim) { c.Labels = map[string]string{stackspec.Label: "shop"} })
-		stateTakenAt := func() time.Time { return w.View().BackupRepository("offsite").Backups.Last.TakenAt }
-		generate := func(stack string) (at time.Time) {
-			secret := &state.Secret{}
-			secret.ID = stack
-			secret.Spec.Name = stack + "_password"
-			secret.Spec.Labels = map[string]string{stackspec.Label: stack, stackspec.GeneratedLabel: stackspec.GeneratedKept}
-			at = time.Now()
-			w.Put(secret)
-			elapse(5 * time.Minute)
-			return at
-		}
-		elapse(5 * time.Minute)
-		if at := generate("preview"); !stateTakenAt().Before(at) {
-			t.Error("the state was backed up for a stack without backups")
-		}
-		if at := generate("shop"); stateTakenAt().Before(at) {
-			t.Error("the repository lacks the secret")
-		}
-		last := stateTakenAt()
-		elapse(5 * time.Minute)
-		if !stateTakenAt().Equal(last) {
-			t.Error("the state was backed up again")
-		}
 	})
 }

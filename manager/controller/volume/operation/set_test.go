@@ -15,6 +15,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/volumespec"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 
@@ -123,7 +124,7 @@ func TestWhichVolumesFormASet(t *testing.T) {
 		w.addService("web", mounts("site", "settings", "cache"))
 		for volume, want := range map[string]string{"db": "db wal", "dumps": "dumps", "site": "site settings", "cache": "cache"} {
 			var got []string
-			for _, m := range backupSet(w.View(), w.volume(volume)) {
+			for _, m := range query.BackupSet(w.View(), w.volume(volume)) {
 				got = append(got, m.Name)
 			}
 			if strings.Join(got, " ") != want {
@@ -159,7 +160,7 @@ func TestIncompleteSetIsNeverChosenAndDisplacesNothing(t *testing.T) {
 		})
 		elapse(time.Hour)
 		w.setHook(nil)
-		w.wantProblems("volume db failed")
+		w.wantProblems("volume db failed", "volume wal failed")
 		if op := w.run(w.restore("db", fromOffsite())); op.TakenAt.Hour() != 1 || len(op.Parts) != 2 {
 			t.Errorf("restored %+v", op)
 		}

@@ -159,7 +159,7 @@ func (pl *Planner) Backup(ref string, r volumespec.Repository) (*state.VolumeOpe
 	if running.Type == typeBackup && *running.Repository == r && running.Parts[0].VolumeID != p.ID {
 		return &running, nil
 	}
-	for _, member := range backupSet(pl.v, p) {
+	for _, member := range query.BackupSet(pl.v, p) {
 		if err := pl.checkIdle(member); err != nil {
 			return nil, err
 		}
@@ -172,7 +172,7 @@ func (pl *Planner) Backup(ref string, r volumespec.Repository) (*state.VolumeOpe
 }
 
 func (pl *Planner) backupParts(p *state.PersistentVolume) ([]state.VolumePart, error) {
-	members := backupSet(pl.v, p)
+	members := query.BackupSet(pl.v, p)
 	parts, err := pl.snapshotParts(members...)
 	if err != nil && len(members) > 1 {
 		return nil, fmt.Errorf("%w; the volumes of a task are backed up together, except those with the label %s=false", err, volumespec.LabelBackup)

@@ -147,7 +147,7 @@ func PlanRepositoryRemoval(v *state.View, name string) ([]state.Change, error) {
 		return nil, err
 	}
 	if claims := query.ClaimsBackedUpTo(v, name); len(claims) > 0 {
-		return nil, apierr.Conflict(`repository %s is in use by %s; end a schedule with "shoal volume update --backup-to none %s"`,
+		return nil, apierr.Conflict(`repository %s is in use by %s; change that with "shoal volume update --backup-to '' %s"`,
 			name, strings.Join(claims, ", "), claims[0])
 	}
 	changes := []state.Change{state.Delete(state.KindBackupRepository, r.Key())}

@@ -102,7 +102,7 @@ func (pl *Planner) planVerify(op *state.VolumeOperation, p *state.PersistentVolu
 	for i, m := range job.volumes {
 		to := volumespec.Location{ID: pl.newID(), NodeID: n.ID, Storage: pl.scratchClass(m).Storage}
 		if job.drill != nil {
-			to.EngineName = scratchName(to.ID)
+			to.EngineName = query.ScratchName(to.ID)
 		}
 		job.parts[i].To = to
 	}
@@ -124,7 +124,7 @@ func (pl *Planner) newVerification(p *state.PersistentVolume, b Located) verific
 		wantsDrill = wantsDrill || subject.Policy.VerifyStart
 	}
 	add(p, b.Backup)
-	members := taskVolumes(pl.v, p)[1:]
+	members := query.TaskVolumes(pl.v, p)[1:]
 	for _, other := range b.others() {
 		m := memberFor(pl.v, members, other)
 		if m == nil { // as after a rebuild, before the first task
