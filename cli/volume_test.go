@@ -201,7 +201,8 @@ func TestDefaultRepository(t *testing.T) {
 		{"volume backups", one, "/volume-backups", `"Name":"near"`},
 		{"volume backups db", two, "/volume-backups", `"Name":"offsite"`},
 		{"backup", one, "/volume-repositories/near/backup", "{}"},
-		{"backup", two, "", "FILE is required"},
+		{"backup", two, "/volume-repositories/offsite/backup", "{}"},
+		{"backup", nil, "", "shoal backup setup"},
 		{"volume backups", two, "", "add --repo near or --repo offsite"},
 		{"volume restore idle", two, "", "add --repo near or --repo offsite"},
 		{"volume restore db", nil, "", "--repo is required"},
@@ -210,6 +211,7 @@ func TestDefaultRepository(t *testing.T) {
 		f := newVolumeCluster(t)
 		f.canned["GET /shoal/v1/volume-repositories"] = []any{tt.repositories}
 		f.canned["GET /shoal/v1/volumes/dbid"] = f.canned["GET /shoal/v1/volumes/db"]
+		f.canned["POST /shoal/v1/volume-repositories/near/backup"] = []any{volumespec.Operation{Done: true}}
 		key := "POST /shoal/v1" + tt.request
 		if f.canned[key] == nil {
 			f.canned[key] = []any{volumespec.Operation{Done: true}}

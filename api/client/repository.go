@@ -27,6 +27,21 @@ func (c *Client) RemoveRepository(ctx context.Context, name string) error {
 	return c.call(ctx, http.MethodDelete, objectPath("volume-repositories", name), nil, nil, nil)
 }
 
+// CheckBackupSetup does what SetUpBackups does outside the cluster, and returns the secrets that it would store.
+func (c *Client) CheckBackupSetup(ctx context.Context, s volumespec.BackupSetup) (volumespec.Recovery, error) {
+	return post[volumespec.Recovery](ctx, c, prefix+"/backup-setup/check", s)
+}
+
+// SetUpBackups initializes a repository, tests it from every node, and stores it with its secrets.
+func (c *Client) SetUpBackups(ctx context.Context, s volumespec.BackupSetup) (volumespec.BackupSetupResult, error) {
+	return post[volumespec.BackupSetupResult](ctx, c, prefix+"/backup-setup", s)
+}
+
+// Recovery returns the secrets that a rebuild from a stored repository needs.
+func (c *Client) Recovery(ctx context.Context, repository string) (volumespec.Recovery, error) {
+	return get[volumespec.Recovery](ctx, c, objectPath("volume-repositories", repository)+"/recovery")
+}
+
 // BackupCluster starts a backup of the cluster's state and built images to a repository.
 func (c *Client) BackupCluster(ctx context.Context, name string) (volumespec.Operation, error) {
 	return post[volumespec.Operation](ctx, c, objectPath("volume-repositories", name)+"/backup", struct{}{})

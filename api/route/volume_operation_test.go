@@ -54,6 +54,17 @@ func volumeDataOperations() map[string]operation {
 		"POST /volume-repositories/{name}/verify": {
 			id: "ClusterBackupVerify", summary: "Start verifying the last backup of the cluster", out: volumespec.Operation{},
 		},
+		"GET /volume-repositories/{name}/recovery": {
+			id: "RepositoryRecovery", summary: "Get the secrets that a rebuild from a repository needs", out: volumespec.Recovery{},
+		},
+		"POST /backup-setup/check": {
+			id: "BackupSetupCheck", summary: "Initialize a repository and test it from every node, but store nothing in the cluster",
+			in: volumespec.BackupSetup{}, out: volumespec.Recovery{},
+		},
+		"POST /backup-setup": {
+			id: "BackupSetup", summary: "Test a repository from every node, and store it with its secrets",
+			in: volumespec.BackupSetup{}, out: volumespec.BackupSetupResult{},
+		},
 		"POST /volumes/{id}/verify": {
 			id: "VolumeBackupVerify", summary: "Start verifying a backup of a volume",
 			in: volumespec.Verify{}, out: volumespec.Operation{},

@@ -103,6 +103,8 @@ type StoredRepository struct {
 	Repository
 	// Cluster backs up the cluster's state and its built images. Unset, that happens only on demand.
 	Cluster *BackupSchedule `json:",omitempty"`
+	// AllowLocal accepts a new URL that is a directory on a node's own disk. Like Init, it applies to one request.
+	AllowLocal bool `json:",omitempty" level:"6"`
 }
 
 // RepositoryStatus is a stored repository as the API reports it.

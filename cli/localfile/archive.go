@@ -9,6 +9,8 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+
+	"shoal/api/volumespec"
 )
 
 // Archive returns a file or directory as a tar archive that is smaller than maxBytes, in
@@ -24,6 +26,9 @@ func Archive(source, root string, maxBytes int) ([]byte, error) {
 	err = filepath.Walk(source, func(name string, info fs.FileInfo, err error) error {
 		if err != nil {
 			return err
+		}
+		if name != source && info.Name() == volumespec.RecoveryFileName { // it opens all backups
+			return nil
 		}
 		if int64(out.Len())+info.Size() >= int64(maxBytes) {
 			return tooLarge

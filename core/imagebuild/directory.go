@@ -14,6 +14,8 @@ import (
 
 	"github.com/moby/patternmatcher"
 	"github.com/moby/patternmatcher/ignorefile"
+
+	"shoal/api/volumespec"
 )
 
 const (
@@ -199,6 +201,9 @@ func (s *Directory) walk(visit func(file, name string, entry fs.DirEntry) error)
 // ignored reports whether a file is left out. What was found for the directories
 // above it decides too: they come first.
 func (s *Directory) ignored(parents map[string]patternmatcher.MatchInfo, file, name string) (bool, error) {
+	if filepath.Base(file) == volumespec.RecoveryFileName { // it opens all backups
+		return true, nil
+	}
 	if s.matcher == nil || name == s.dockerfile {
 		return false, nil
 	}
@@ -213,7 +218,8 @@ func (s *Directory) ignored(parents map[string]patternmatcher.MatchInfo, file, n
 // skip leaves a file out, and with a directory all that is in it, unless
 // something there may be wanted.
 func (s *Directory) skip(entry fs.DirEntry, name string) error {
-	if !entry.IsDir() || s.matcher.Exclusions() || strings.HasPrefix(s.dockerfile, name+"/") {
+	hasExceptions := s.matcher != nil && s.matcher.Exclusions()
+	if !entry.IsDir() || hasExceptions || strings.HasPrefix(s.dockerfile, name+"/") {
 		return nil
 	}
 	return filepath.SkipDir

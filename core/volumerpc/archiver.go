@@ -15,6 +15,8 @@ const MaxStateBytes = 128 << 20
 type Archiver interface {
 	// OpenRepository checks that a repository is writable. It initializes a missing one as Backup does.
 	OpenRepository(context.Context, OpenRequest) error
+	// ProbeRepository reads a repository and writes a lock to it. It initializes nothing.
+	ProbeRepository(context.Context, Repository) (Probe, error)
 	// Catalog lists the backups of volumes, cluster states and images.
 	Catalog(context.Context, Repository) (Catalog, error)
 	// Forget removes backups. It is ErrUnavailable while the repository is locked.
@@ -54,6 +56,13 @@ type Entry struct {
 type OpenRequest struct {
 	Repository Repository
 	Init       bool `json:",omitempty"`
+}
+
+// Probe is what a node has found at the URL of a repository.
+type Probe struct {
+	ID            string `json:",omitempty"` // unset if the repository is missing or has another password
+	WrongPassword bool   `json:",omitempty"`
+	Local         bool   `json:",omitempty"` // the URL is a directory on the node's own disk
 }
 
 // ForgetRequest names backups to remove.
@@ -104,6 +113,7 @@ type CheckMount struct {
 func archiverMethods(a Archiver) map[string]http.HandlerFunc {
 	return map[string]http.HandlerFunc{
 		"open-repository": change(a.OpenRepository),
+		"probe":           query(a.ProbeRepository),
 		"catalog":         query(a.Catalog),
 		"forget":          change(a.Forget),
 		"store-state":     query(a.StoreState),
@@ -118,6 +128,11 @@ func archiverMethods(a Archiver) map[string]http.HandlerFunc {
 // OpenRepository implements Archiver.
 func (c *Client) OpenRepository(ctx context.Context, r OpenRequest) error {
 	return c.change(ctx, "open-repository", r)
+}
+
+// ProbeRepository implements Archiver.
+func (c *Client) ProbeRepository(ctx context.Context, r Repository) (Probe, error) {
+	return call[Probe](ctx, c, "probe", r, nil)
 }
 
 // Catalog implements Archiver.

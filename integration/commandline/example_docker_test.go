@@ -30,6 +30,7 @@ func TestExamples(t *testing.T) {
 	harness.Must(t, os.WriteFile(filepath.Join(dir, "old.yaml"), []byte(old), 0o600))
 	harness.Must(t, os.CopyFS(filepath.Join(dir, "hello"), os.DirFS(harness.HelloChart(t))))
 	harness.Must(t, os.WriteFile(filepath.Join(dir, "token.txt"), []byte(harness.RegPassword+"\n"), 0o600))
+	harness.Must(t, os.WriteFile(filepath.Join(dir, "s3-keys"), []byte("AWS_ACCESS_KEY_ID=test-id\nAWS_SECRET_ACCESS_KEY=test-key\n"), 0o600))
 	servers := exampleServers(t, s)
 	token := ""
 	for _, e := range cli.Examples() {
@@ -72,7 +73,7 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// exampleServers starts a Git server, a registry and an issuer, and returns what points the examples at them.
+// exampleServers starts a Git server, a registry, an issuer and an S3 server, and returns what points the examples at them.
 func exampleServers(t *testing.T, s *harness.Site) *strings.Replacer {
 	repo := harness.NewRepository(t)
 	repo.Push(t, "add the site", `echo 'services: {web: {image: "web:1"}}' >compose.yaml`)
@@ -82,6 +83,7 @@ func exampleServers(t *testing.T, s *harness.Site) *strings.Replacer {
 		url, issuerCA = s.ServeTLS(t, h)
 		return url
 	})
-	return strings.NewReplacer("https://git.example.com", "--ca-file "+gitCA+" "+gitURL, "https://id.example.com", issuer.URL+" --ca-file "+issuerCA,
+	s3URL, _ := s.StartS3(t)
+	return strings.NewReplacer("s3.example.com", s3URL, "https://git.example.com", "--ca-file "+gitCA+" "+gitURL, "https://id.example.com", issuer.URL+" --ca-file "+issuerCA,
 		"registry.example.com", harness.NewRegistrySite(t, s).Registry.Addr, "--username deploy", "--username "+harness.RegUser)
 }

@@ -204,7 +204,7 @@ func (s *scenario) manageSettings() {
 }
 
 func (s *scenario) backUpAndRestore() {
-	s.shoal("volume", "repository", "create", "offsite", "--repo", s.t.TempDir(), "--password-secret", "backup-password", "--state-schedule", "none")
+	s.shoal("volume", "repository", "create", "offsite", "--allow-local", "--repo", s.t.TempDir(), "--password-secret", "backup-password", "--state-schedule", "none")
 	s.shoal("exec", "shop_db", "sh", "-c", "echo kept >/data/rows")
 	s.open("/volumes/shop_data/backups")
 	s.click("[data-dialog]", "Back up now")

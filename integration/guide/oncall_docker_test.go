@@ -41,7 +41,7 @@ func followOnCall(t *testing.T, s *harness.Site, page string) {
 		r.run(t, step{prompt: "laptop$", command: command, output: output})
 	}
 	run(`echo secret | shoal secret create offsite-password -`)
-	run(`shoal volume repository create offsite --repo "$PWD/backups" --password-secret offsite-password`)
+	run(`shoal volume repository create offsite --allow-local --repo "$PWD/backups" --password-secret offsite-password`)
 	run(`DOMAIN=staging.example.com shoal deploy -qd staging && DOMAIN=shop.example.com VERSION=1 shoal deploy -q shop`)
 	run(`DOMAIN=shop.example.com VERSION=2 shoal deploy -q shop`)
 	run(`shoal exec shop_db psql -U postgres -c "CREATE TABLE orders AS SELECT 'first order' AS note"`)

@@ -36,7 +36,7 @@ func singleFiles(t *testing.T, s *harness.Site, repository string) {
 	s.Deploy(t, "photos", photosCompose)
 	container := s.ContainerOf(t, h2, "photos_web")
 	sum := inVolume("mkdir -p 2024/01; head -c 6M /dev/urandom >2024/01/cat; echo dog >2024/dog; chown -R 33 2024; md5sum <2024/01/cat")
-	typed("shoal volume repository create share --state-schedule none --password-secret restic --repo " + repository)
+	typed("shoal volume repository create share --allow-local --state-schedule none --password-secret restic --repo " + repository)
 	typed("shoal volume backup photos_data && shoal volume snapshot create photos_data monday")
 	inVolume("rm -r 2024; echo new >new")
 

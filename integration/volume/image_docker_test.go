@@ -94,7 +94,7 @@ func volumeBelowIsKept(t *testing.T, s imageStack) {
 	s.Converged(t, s.Host(1), s.service(), 1)
 	harness.Contains(t, s.inside(t, "cat db/data/table"), "first")
 	s.shoal(t, "secret create "+s.name+" "+writeTo(t, t.TempDir(), "password", "correct horse"))
-	s.shoal(t, "volume repository create "+s.name+" --password-secret "+s.name+" --repo "+filepath.Join(t.TempDir(), "repository"))
+	s.shoal(t, "volume repository create "+s.name+" --allow-local --password-secret "+s.name+" --repo "+filepath.Join(t.TempDir(), "repository"))
 	s.shoal(t, "volume backup "+s.name+"_data --repo "+s.name)
 	s.shoal(t, "volume verify --start "+s.name+"_data --repo "+s.name)
 	out += s.shoal(t, "volume ls --trash")

@@ -21,6 +21,11 @@ func (a *API) addRepositoryRoutes(add func(method, pattern string, h handler)) {
 	add("DELETE", path+"/{name}", a.changer(operation.PlanRepositoryRemoval))
 	add("POST", path+"/{name}/backup", startOperation(a, withoutOptions((*operation.Planner).BackupCluster)))
 	add("POST", path+"/{name}/verify", startOperation(a, withoutOptions((*operation.Planner).VerifyCluster)))
+	add("GET", path+"/{name}/recovery", reader(a, func(v *state.View, r *http.Request) (volumespec.Recovery, error) {
+		return operation.RecoveryOf(v, pathRef(r))
+	}))
+	add("POST", "/shoal/v1/backup-setup/check", withBody(a.checkBackupSetup))
+	add("POST", "/shoal/v1/backup-setup", withBody(a.setUpBackups))
 	add("POST", "/shoal/v1/volumes/{id}/verify", withBody(a.verifyBackup))
 	add("POST", "/shoal/v1/volume-backups/restore", withBody(a.restoreLost))
 }
@@ -54,6 +59,35 @@ func (a *API) putRepository(w http.ResponseWriter, r *http.Request, spec volumes
 		return a.config.VolumeOperations.OpenRepository(ctx, pl, pathRef(r), spec)
 	}, func(_ *state.View, pl *operation.Planner) ([]byte, error) {
 		return nil, pl.PutRepository(pathRef(r), spec)
+	})
+}
+
+func (a *API) checkBackupSetup(w http.ResponseWriter, r *http.Request, request volumespec.BackupSetup, _ []byte) error {
+	ctx, cancel := context.WithTimeout(r.Context(), repositoryTimeout)
+	defer cancel()
+	pl, err := a.readingPlanner(ctx)
+	if err != nil {
+		return err
+	}
+	recovery, _, err := a.config.VolumeOperations.CheckSetup(ctx, pl, request)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, recovery)
+}
+
+func (a *API) setUpBackups(w http.ResponseWriter, r *http.Request, request volumespec.BackupSetup, body []byte) error {
+	var tested volumespec.TestedNodes
+	return a.afterReading(w, r, body, func(ctx context.Context, pl *operation.Planner) (err error) {
+		_, tested, err = a.config.VolumeOperations.CheckSetup(ctx, pl, request)
+		return err
+	}, func(_ *state.View, pl *operation.Planner) ([]byte, error) {
+		result, err := pl.SetUp(request)
+		if err != nil {
+			return nil, err
+		}
+		result.Nodes = tested
+		return encode(result)
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/core/volumerpc"
-	"shoal/internal/apierr"
 )
 
 var _ volumerpc.Archiver = (*Agent)(nil)
@@ -25,19 +24,9 @@ func originTags(o volumerpc.Origin) []string {
 // OpenRepository implements volumerpc.Archiver.
 func (a *Agent) OpenRepository(ctx context.Context, r volumerpc.OpenRequest) error {
 	repo := newRepository(ctx, r.Repository)
-	if err := repo.check(); err != nil {
-		return err
-	}
-	timeout := apierr.Precondition("%s did not open within %s; check the URL and the credentials", repo.redact(repo.URL), checkTime)
-	quick, cancel := context.WithTimeoutCause(ctx, checkTime, timeout)
-	defer cancel()
-	// The command takes a lock, which is a write. Another's lock proves at least the password.
-	_, err := repo.runImpatiently(quick, nil, "list", "keys")
-	switch {
-	case errdefs.IsNotFound(err):
+	_, err := repo.probe(ctx)
+	if errdefs.IsNotFound(err) {
 		_, err = a.prepareRepository(ctx, repo, r.Init)
-	case errdefs.IsUnavailable(err):
-		_, err = repo.list(ctx)
 	}
 	return err
 }

@@ -87,6 +87,9 @@ func (r repository) command(ctx context.Context, stdout io.Writer, args ...strin
 	}
 	limitStalls(c, stdout, cancel)
 	c.Env = slices.Concat(c.Env, r.Env, []string{"RESTIC_REPOSITORY=" + r.URL, "RESTIC_PASSWORD=" + r.Password, "RESTIC_PROGRESS_FPS=4"})
+	if region := volumerpc.Repository(r).Region(); region != "" {
+		c.Env = append(c.Env, volumerpc.RegionVariable+"="+region)
+	}
 	for _, name := range []string{"HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY", "SSL_CERT_FILE", "SSL_CERT_DIR", "TMPDIR"} {
 		if value := cmp.Or(os.Getenv(name), os.Getenv(strings.ToLower(name))); value != "" {
 			c.Env = append(c.Env, name+"="+value)

@@ -20,13 +20,7 @@ import (
 	"shoal/internal/text/textfile"
 )
 
-const backupCommands = `To schedule backups, store a repository. It gets the cluster state every hour, and each volume that names it in the compose file:
-  volumes:
-    data:
-      x-claim: {backup: {to: REPOSITORY, schedule: "0 3 * * *", keep: 7}}
-
-Related Commands:
-  shoal volume repository create   Store a repository in S3 or in a shared directory
+const backupCommands = `Related Commands:
   shoal volume backup              Back up a volume now
   shoal volume backups             List all backups of a volume
   shoal volume verify              Test a backup by restoring it to a temporary location
@@ -41,15 +35,17 @@ func BackupCommand(s *command.Shell) *command.Command {
 		repository string
 		f          = &command.Flags{}
 	)
-	f.Text(&repository, "repo", "Back up the state and the built images to this stored repository instead of FILE").Def("without FILE, the only one")
+	f.Text(&repository, "repo", "Back up the state and the built images to this stored repository, without the volumes")
 	f.Toggle(&showKey, "show-key", "Print the backup encryption key instead of creating a backup")
 	return &command.Command{
-		Name: "backup", Operands: "[OPTIONS] [FILE|-]", Short: "Back up the cluster state, or list the backups of the state and of volumes",
-		Commands: []*command.Command{listBackupsCommand(s)},
-		Long: "Writes a consistent snapshot, including secrets and certificates, encrypted with the cluster's backup key.\n" +
+		Name: "backup", Operands: "[OPTIONS] [FILE|-]", Short: "Back up the cluster state and all volumes, or set up scheduled backups",
+		Commands: []*command.Command{listBackupsCommand(s), setUpBackupsCommand(s)},
+		Long: "Without arguments, backs up all volumes and then the state, to the repository from 'shoal backup setup'.\n" +
+			"Retention does not remove these backups.\n\n" +
+			"With FILE, writes only the state, including secrets and certificates, encrypted with the cluster's backup key.\n" +
 			"Print the key with 'shoal backup --show-key' and store it separately: 'shoal restore' requires it on a new host. The key never changes.\n" +
 			"Managers also write hourly backups to the backups directory in their state directory.\n" +
-			"An existing FILE is replaced only if it is a backup or empty. Volume data is not included.\n\n" + backupCommands,
+			"An existing FILE is replaced only if it is a backup or empty.\n\n" + backupCommands,
 		Flags: f, Min: 0, Max: 1,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			switch {
@@ -67,23 +63,11 @@ func BackupCommand(s *command.Shell) *command.Command {
 				_, err = fmt.Fprintln(s.Out, key)
 				return err
 			case len(args) == 0:
-				return backUpToOnlyRepository(ctx, s, api)
+				return backUpEverything(ctx, s, api)
 			}
 			return runBackup(ctx, s, api, args[0])
 		}),
 	}
-}
-
-func backUpToOnlyRepository(ctx context.Context, s *command.Shell, api *client.Client) error {
-	const required = "FILE is required: specify a path, - for standard output, or a stored repository with --repo"
-	repositories, err := api.ListRepositories(ctx)
-	if err != nil {
-		return fmt.Errorf("%s; the repositories cannot be listed: %w", required, err)
-	}
-	if len(repositories) != 1 {
-		return errors.New(required)
-	}
-	return backUpToRepository(ctx, s, api, repositories[0].Name)
 }
 
 func runBackup(ctx context.Context, s *command.Shell, api *client.Client, path string) error {
@@ -125,7 +109,7 @@ const backupVerb = `'shoal backup' did not expect %[1]q, and wrote nothing
   Back up the cluster state:    shoal backup cluster.backup
   Write a file with this name:  shoal backup ./%[1]s`
 
-const backupVolume = `%[1]s is a volume, but 'shoal backup' saves only the cluster state
+const backupVolume = `%[1]s is a volume, but 'shoal backup FILE' saves only the cluster state
   Back up the volume's data:    shoal volume backup %[1]s
   Write a file with this name:  shoal backup ./%[1]s`
 

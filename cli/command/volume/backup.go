@@ -53,7 +53,7 @@ func defaultRepository(ctx context.Context, api *client.Client, volume string) (
 	case err != nil:
 		return "", err
 	case len(repositories) == 0:
-		return "", errors.New("--repo is required: name a directory or s3:ENDPOINT/BUCKET, or store one with 'shoal volume repository create'")
+		return "", errors.New("--repo is required: name a directory or s3:ENDPOINT/BUCKET, or store one with 'shoal backup setup URL'")
 	case len(repositories) == 1:
 		return repositories[0].Name, nil
 	}

@@ -29,23 +29,22 @@ func repositoryCommand(s *command.Shell) *command.Command {
 	}
 }
 
-func defaultStateSchedule() *volumespec.BackupSchedule {
-	return &volumespec.BackupSchedule{Schedule: "@hourly", Keep: 24, KeepDaily: 7, KeepWeekly: 4}
-}
-
 // storedFlags adds the flags of create and update, and returns a function that applies those that were given.
 func storedFlags(f *command.Flags) func(*volumespec.StoredRepository) error {
 	given := repositoryFlags(f)
 	f.Find("repo").Usage = "s3:ENDPOINT/BUCKET[/PREFIX], or an absolute directory that all nodes have mounted"
 	f.Toggle(&given.Init, "init", "Initialize a missing repository even if it has had backups")
+	var allowLocal bool
+	f.Toggle(&allowLocal, "allow-local", "Accept a directory on a node's own disk, whose backups are lost with that node")
 	applySchedule := scheduleFlags(f, "state-", `Cron expression for backups of the cluster's state and built images, or "none"`)
 	return func(r *volumespec.StoredRepository) error {
 		set(f, "repo", &r.URL, given.URL)
 		set(f, "password-secret", &r.PasswordSecret, given.PasswordSecret)
 		set(f, "credentials-secret", &r.CredentialsSecret, given.CredentialsSecret)
 		r.Init = given.Init
+		r.AllowLocal = allowLocal
 		if r.Cluster == nil {
-			r.Cluster = defaultStateSchedule()
+			r.Cluster = volumespec.DefaultStateSchedule()
 			r.Cluster.Schedule = noBackups
 		}
 		applySchedule(r.Cluster)
@@ -64,19 +63,19 @@ func createRepository(s *command.Shell) *command.Command {
 	apply := storedFlags(f)
 	return &command.Command{
 		Name: "create", Operands: "[OPTIONS] NAME --repo URL --password-secret NAME", Short: "Store a backup repository",
-		Long: "A node opens the repository, or initializes a missing one. By default, the cluster's state and built images are\n" +
-			"backed up to it every hour, keeping the last 24, 7 daily and 4 weekly backups. For volumes, see 'shoal backup --help'.\n" +
-			"Choose a password, and store it first: shoal secret create backup-password FILE",
+		Long: "Use 'shoal backup setup' for the first repository. This command adds another, with secrets that you have created.\n" +
+			"A node opens the repository, or initializes a missing one. By default, the cluster's state and built images are\n" +
+			"backed up to it every hour, keeping the last 24, 7 daily and 4 weekly backups.",
 		Flags: f, Min: 1, Max: 1,
 		Run: s.Each(func(ctx context.Context, api *client.Client, name string) error {
-			r := volumespec.StoredRepository{Name: name, Cluster: defaultStateSchedule()}
+			r := volumespec.StoredRepository{Name: name, Cluster: volumespec.DefaultStateSchedule()}
 			if err := apply(&r); err != nil {
 				return err
 			}
 			if err := api.CreateRepository(ctx, r); err != nil {
 				return err
 			}
-			fmt.Fprintln(s.Err, "Keep the URL, the password, the credentials and the key from 'shoal backup --show-key' outside the cluster.")
+			fmt.Fprintln(s.Err, "Run 'shoal backup setup' to write the recovery file, which a rebuild needs.")
 			return nil
 		}),
 	}

@@ -1,4 +1,4 @@
-// Package checkout reads the commit of a Git working tree, without a git program. It changes nothing, and runs no
+// Package checkout reads the commit of a Git working tree, without a git program, and keeps files out of it. It runs no
 // hook or filter.
 package checkout
 
@@ -118,18 +118,24 @@ func read(root string, files []string) (_ stackspec.Commit, err error) {
 	return stackspec.Commit{Hash: commit.Hash.String(), Subject: plain.Line(subject, maxSubjectBytes), Modified: modified}, err
 }
 
-// open follows the files that stand for the repository in a linked worktree or a submodule.
-func open(root string) (*filesystem.Storage, error) {
-	dir := filepath.Join(root, ".git")
+// gitDirectories follows the files that stand for the repository in a linked worktree or a submodule.
+func gitDirectories(root string) (dir, common string, err error) {
+	dir = filepath.Join(root, ".git")
 	if info, err := os.Stat(dir); err == nil && info.Mode().IsRegular() {
 		if dir, err = follow(dir, "gitdir:"); err != nil {
-			return nil, err
+			return "", "", err
 		}
 	}
-	common, err := follow(filepath.Join(dir, "commondir"), "")
+	common, err = follow(filepath.Join(dir, "commondir"), "")
 	if errors.Is(err, fs.ErrNotExist) {
-		common = dir
-	} else if err != nil {
+		return dir, dir, nil
+	}
+	return dir, common, err
+}
+
+func open(root string) (*filesystem.Storage, error) {
+	dir, common, err := gitDirectories(root)
+	if err != nil {
 		return nil, err
 	}
 	repository := dotgit.NewRepositoryFilesystem(osfs.New(dir), osfs.New(common))

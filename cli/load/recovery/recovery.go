@@ -12,7 +12,7 @@ import (
 )
 
 // DefaultName is the name of the file unless the user chooses another.
-const DefaultName = "shoal-recovery.yaml"
+const DefaultName = volumespec.RecoveryFileName
 
 // File is the content of a recovery file. It holds secrets: never log it.
 type File struct {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 )
 
 // Write replaces the file at path in one step, with mode 0600: after it
@@ -66,6 +67,9 @@ func Remove(path string) error {
 
 // SyncDir makes what was created, renamed and removed in a directory last.
 func SyncDir(dir string) error {
+	if runtime.GOOS == "windows" { // which cannot flush a directory
+		return nil
+	}
 	handle, err := os.Open(dir)
 	if err != nil {
 		return err

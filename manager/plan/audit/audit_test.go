@@ -14,7 +14,7 @@ import (
 func TestEveryWriteHasAPhrase(t *testing.T) {
 	changeNothing := []string{
 		"POST /shoal/v1/route-settings/plan", "POST /shoal/v1/login/start", "POST /shoal/v1/services/x/check-update", "POST /shoal/v1/destinations/x/test",
-		"POST /shoal/v1/volumes/x/files", "POST /shoal/v1/volumes/x/files/download", "POST /shoal/v1/volume-backups",
+		"POST /shoal/v1/volumes/x/files", "POST /shoal/v1/volumes/x/files/download", "POST /shoal/v1/volume-backups", "POST /shoal/v1/backup-setup/check",
 	}
 	for _, rt := range route.For(route.Leader) {
 		call := regexp.MustCompile(`\{\w+\}`).ReplaceAllString(rt.Pattern, "x")

@@ -107,6 +107,7 @@ var phrases = []phrase{
 	{"DELETE /volume-classes/*", "removed volume class %s", state.KindVolumeClass, ""},
 	{"POST /volume-settings", "changed the cluster's settings for volumes", "", ""},
 	{"POST /volume-backups/restore", "started to restore volumes from a repository", "", ""},
+	{"POST /backup-setup", "set up backups", "", ""},
 	{"POST /volume-repositories", "added backup repository %s", state.KindBackupRepository, ""},
 	{"POST /volume-repositories/*", "changed backup repository %s", state.KindBackupRepository, ""},
 	{"DELETE /volume-repositories/*", "removed backup repository %s", state.KindBackupRepository, ""},

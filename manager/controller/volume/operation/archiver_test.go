@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +27,18 @@ func (a agent) store(o volumerpc.Origin, volume string, at time.Time, b backup) 
 
 func (a agent) OpenRepository(ctx context.Context, _ volumerpc.OpenRequest) error {
 	return a.call(ctx, "open")
+}
+
+// ProbeRepository finds the repository once it has a backup.
+func (a agent) ProbeRepository(ctx context.Context, r volumerpc.Repository) (p volumerpc.Probe, _ error) {
+	err := a.call(ctx, "probe", func() error {
+		p.Local = strings.HasPrefix(r.URL, "/local/")
+		if len(a.w.backups) > 0 {
+			p.ID = "id"
+		}
+		return nil
+	})
+	return p, err
 }
 
 func (a agent) Catalog(context.Context, volumerpc.Repository) (c volumerpc.Catalog, _ error) {

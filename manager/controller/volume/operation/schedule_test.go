@@ -314,6 +314,7 @@ func TestRepositoryRefusals(t *testing.T) {
 		w.disturb("open", 0, errors.New("wrong password"))
 		for want, edit := range map[string]func(*volumespec.StoredRepository){
 			"wrong password":           func(*volumespec.StoredRepository) {},
+			"add --allow-local":        func(r *volumespec.StoredRepository) { r.URL = "/local/backups" },
 			"already exists":           func(r *volumespec.StoredRepository) { r.Name = "offsite" },
 			"already has this URL":     func(r *volumespec.StoredRepository) { r.URL = offsite().URL + "/" },
 			"invalid repository name":  func(r *volumespec.StoredRepository) { r.Name = "a/b" },

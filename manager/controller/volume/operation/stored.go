@@ -64,7 +64,9 @@ func operationsAt(v *state.View, url string) []*state.VolumeOperation {
 
 // PutRepository plans to update the named repository, or to create one if name is "".
 func (pl *Planner) PutRepository(name string, spec volumespec.StoredRepository) error {
-	spec.Name, spec.Init = cmp.Or(spec.Name, name), false
+	spec.Name = cmp.Or(spec.Name, name)
+	spec.Init = false
+	spec.AllowLocal = false
 	var next state.BackupRepository
 	switch old, err := findRepository(pl.v, cmp.Or(name, spec.Name)); {
 	case name == "" && old != nil:
@@ -118,18 +120,29 @@ func (c *Controller) OpenRepository(ctx context.Context, pl *Planner, name strin
 	if err != nil {
 		return err
 	}
-	wanted := []slot{{repository: repositoryKey(spec.URL)}}
+	if isNew := storedAt(pl.v, spec.URL) == nil; isNew && path.IsAbs(spec.URL) && !spec.AllowLocal {
+		// A node that fails here is no reason to refuse: one is enough to open the repository.
+		if err := checkNotLocal(c.probeNodes(ctx, repository), spec.URL); err != nil {
+			return err
+		}
+	}
+	return c.open(ctx, repository, spec.Init, old != nil || hadBackups(pl.v, spec.URL))
+}
+
+// open has one node open a repository. Unless startOver is set, it initializes only one that is not expected to exist.
+func (c *Controller) open(ctx context.Context, repository volumerpc.Repository, startOver, isExpected bool) error {
+	wanted := []slot{{repository: repositoryKey(repository.URL)}}
 	if err := c.slots.acquire(ctx, wanted); err != nil {
 		return err
 	}
 	defer c.slots.release(wanted)
-	err = c.onAnyNode(ctx, path.IsAbs(spec.URL), func(ctx context.Context, a volumerpc.Archiver) error {
-		if !spec.Init && (old != nil || hadBackups(pl.v, spec.URL)) { // a mistyped URL must not start an empty repository
+	err := c.onAnyNode(ctx, path.IsAbs(repository.URL), func(ctx context.Context, a volumerpc.Archiver) error {
+		if isExpected && !startOver { // a mistyped URL must not start an empty repository
 			if _, err := a.Catalog(ctx, repository); err != nil {
 				return err
 			}
 		}
-		return a.OpenRepository(ctx, volumerpc.OpenRequest{Repository: repository, Init: spec.Init})
+		return a.OpenRepository(ctx, volumerpc.OpenRequest{Repository: repository, Init: startOver})
 	})
 	switch {
 	case errdefs.IsNotFound(err) || errdefs.IsDataLoss(err):
