@@ -230,8 +230,9 @@ func TestReplicatedPostgres(t *testing.T) {
 		fails(t, err, message)
 	}
 	for value, field := range map[string]string{
-		"archive.url=s3:http://host/bucket": "url", "archive.url=s3:host/bucket": "archive.passwordSecretName", "restore.time=latest": "needs an archive",
-		archive + "restore.from=db": "needs restore.time", archive + "archive.options.repo1-cipher-type=none": "repo1-cipher-type",
+		"archive.url=s3:http://host/bucket": "url", "restore.time=latest": "needs an archive",
+		"archive.url=s3://host/bucket,archive.passwordSecretName=": "archive.passwordSecretName",
+		archive + "restore.from=db":                                "needs restore.time", archive + "archive.options.repo1-cipher-type=none": "repo1-cipher-type",
 		"replicas=2": "replicas", "parameters.synchronous_commit=off": `"synchronous_commit" is not allowed`, "parameters.FSYNC=off": "FSYNC",
 		"username=postgres": "username", "storage.on_node_loss=empty": "on_node_loss", "backups.keep=1": "backups",
 	} {

@@ -36,13 +36,15 @@ proxy:
 
 # Encrypted base backups and WAL, from which any moment can be restored.
 archive:
-  # Either a place in S3, such as s3:s3.example.com/BUCKET/PATH, or an existing volume that all servers can write to.
+  # Either a place in S3, such as s3://s3.example.com/BUCKET/PATH, or an existing volume that all servers can write to.
   url: ""
   volume: ""
   # Existing secrets: the password that encrypts the archive, and for S3 the lines AWS_ACCESS_KEY_ID= and AWS_SECRET_ACCESS_KEY=.
-  passwordSecretName: ""
-  credentialsSecretName: ""
-  region: us-east-1
+  # The defaults are those of "shoal backup setup".
+  passwordSecretName: offsite-password
+  credentialsSecretName: offsite-keys
+  # The default is the region in that secret or in the URL.
+  region: ""
   # The certificate of a private authority that has signed the S3 server's.
   ca: ""
   # This release's directory. The default is its name.
@@ -64,7 +66,7 @@ restore:
 
 # Daily dumps.
 backup:
-  # A repository of "shoal volume repository create". Without it and without an archive, dumps are snapshots on one node.
+  # A repository, such as offsite from "shoal backup setup". Without it and without an archive, dumps are snapshots on one node.
   repository: ""
   schedule: "0 3 * * *"
   keep: 7

@@ -183,6 +183,20 @@ class Configuration(unittest.TestCase):
             with mock.patch.object(pgbackrest, "secret", return_value=text):
                 self.assertEqual(pgbackrest.credential("KEY"), "a/b+c", text)
 
+    def test_region_and_session_token(self):
+        keys = "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=key\nAWS_SESSION_TOKEN=token\n"
+        for url, value, line, want in (
+            ("s3://s3.eu-central-1.amazonaws.com/b", "", "AWS_REGION=other", "eu-central-1"),
+            ("s3:https://s3.us-west-004.backblazeb2.com:443/b", "", "", "us-west-004"),
+            ("s3:host/b", "", "AWS_DEFAULT_REGION=garage", "garage"),
+            ("s3:host/b", "given", "AWS_DEFAULT_REGION=garage", "given"),
+            ("s3:host/b", "", "", "us-east-1"),
+        ):
+            values = mock.patch.dict(settings.load()["archive"], url=url, region=value, ca="")
+            with values, mock.patch.object(pgbackrest, "secret", return_value=keys + line):
+                options = pgbackrest.s3_options()
+            self.assertEqual([options["repo1-s3-region"], options["repo1-s3-bucket"], options["repo1-s3-token"]], [want, "b", "token"])
+
 
 class HandOver(unittest.TestCase):
     def hand_over(self, slots, copied_at):

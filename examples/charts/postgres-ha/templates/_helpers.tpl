@@ -11,8 +11,8 @@
 {{- define "postgres-ha.addedValues" -}}
 passwords: {superuser: "", replication: "", api: ""}
 restore: {time: "", from: ""}
-archive: {url: "", volume: "", passwordSecretName: "", credentialsSecretName: "", region: us-east-1, ca: "", name: "",
-  hour: 3, keepDays: 7, write: true, options: {}}
+archive: {url: "", volume: "", passwordSecretName: offsite-password, credentialsSecretName: offsite-keys, region: "",
+  ca: "", name: "", hour: 3, keepDays: 7, write: true, options: {}}
 {{- end }}
 
 {{/* The given password, or the one that the release already has under a key, or else a new one. Takes (list $ KEY GIVEN). */}}

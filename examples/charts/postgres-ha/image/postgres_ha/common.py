@@ -102,10 +102,10 @@ def request(url: str, body: object = None, headers: dict[str, str] | None = None
 
 
 @contextlib.contextmanager
-def cursor(host: str | None = None, password: str | None = None, options: str | None = None) -> Iterator[Cursor]:
+def cursor(host: str | None = None, password: str | None = None, options: str | None = None, name: str = "postgres") -> Iterator[Cursor]:
     """Connects as the superuser, and commits each statement."""
     connection = psycopg2.connect(
-        dbname="postgres", user="postgres", connect_timeout=10, host=host, password=password, options=options,
+        dbname=name, user="postgres", connect_timeout=10, host=host, password=password, options=options,
     )
     with contextlib.closing(connection):
         connection.autocommit = True

@@ -8,11 +8,17 @@ from . import settings
 from .common import RUN, UNTIL_PARENT_ENDS, Failure, secret, write_private
 
 VOLUME = "/archive"
+# A group for each form of host name with a region. shoal has the same forms for restic.
+REGIONAL_ENDPOINT = (
+    r"s3(?:-fips)?(?:\.dualstack)?[.-]([a-z]+(?:-[a-z]+)+-\d+)\.amazonaws\.com(?:\.cn)?|"
+    r"s3\.([a-z0-9-]+)\.(?:backblazeb2\.com|wasabisys\.com|scw\.cloud|io\.cloud\.ovh\.net)|"
+    r"([a-z0-9]+)\.(?:digitaloceanspaces|your-objectstorage)\.com"
+)
 
 
 def location() -> urllib.parse.SplitResult:
-    """Accepts the form that "shoal volume repository create" takes."""
-    return urllib.parse.urlsplit("//" + settings.load()["archive"]["url"].removeprefix("s3:").removeprefix("https://"))
+    """Accepts the forms that "shoal backup setup" takes."""
+    return urllib.parse.urlsplit("//" + settings.load()["archive"]["url"].removeprefix("s3:").removeprefix("https:").lstrip("/"))
 
 
 def repository_path(name: str) -> str:
@@ -22,11 +28,22 @@ def repository_path(name: str) -> str:
     return "/".join(["", *directories, name])
 
 
-def credential(name: str) -> str:
+def variable(name: str) -> str:
+    """Returns "" if the secret with the credentials lacks it."""
     match = re.search(rf"""^\ufeff?\s*(?:export\s+)?{name}\s*=[ \t]*["']?([^"'\s]+)""", secret("archive-credentials"), re.MULTILINE)
-    if match is None:
-        raise Failure(f"the secret in archive.credentialsSecretName needs a line {name}=VALUE")
-    return match[1]
+    return match[1] if match else ""
+
+
+def credential(name: str) -> str:
+    if value := variable(name):
+        return value
+    raise Failure(f"the secret in archive.credentialsSecretName needs a line {name}=VALUE")
+
+
+def region() -> str:
+    match = re.fullmatch(REGIONAL_ENDPOINT, location().hostname or "")
+    of_endpoint = "".join(match.groups("")) if match else ""
+    return settings.load()["archive"]["region"] or variable("AWS_DEFAULT_REGION") or of_endpoint or variable("AWS_REGION") or "us-east-1"
 
 
 def s3_options() -> dict[str, object]:
@@ -36,10 +53,12 @@ def s3_options() -> dict[str, object]:
         "repo1-s3-endpoint": location().netloc,
         "repo1-s3-bucket": location().path.split("/")[1],
         "repo1-s3-uri-style": "path",
-        "repo1-s3-region": archive["region"],
+        "repo1-s3-region": region(),
         "repo1-s3-key": credential("AWS_ACCESS_KEY_ID"),
         "repo1-s3-key-secret": credential("AWS_SECRET_ACCESS_KEY"),
     }
+    if token := variable("AWS_SESSION_TOKEN"):
+        options["repo1-s3-token"] = token
     if archive["ca"]:
         write_private(RUN / "archive-ca.pem", archive["ca"])
         options["repo1-storage-ca-file"] = RUN / "archive-ca.pem"
@@ -74,7 +93,7 @@ def configure() -> None:
         "repo1-block": "y",
         "compress-type": "zst",
         "start-fast": "y",
-        "archive-mode-check": "n",  # which refuses "always"
+        "archive-mode-check": "n",  # which refuses "always"; see "Limits" in the chart's reference
         "io-timeout": 20,
         "lock-path": RUN,
         "spool-path": RUN,

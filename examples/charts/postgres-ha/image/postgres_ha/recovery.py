@@ -11,6 +11,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import textwrap
 import time
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple, TypedDict
@@ -211,6 +212,19 @@ def replay_until(data: pathlib.Path, chosen: archive.Range, moment: float) -> fl
     return replayed.last_commit
 
 
+def unlogged_tables(host: str) -> list[str]:
+    """Their rows are not in the WAL, so recovery empties them."""
+    with cursor(host) as server:
+        server.execute("SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1")
+        names = [row[0] for row in server]
+    tables = []
+    for name in names:
+        with cursor(host, name=name) as database:
+            database.execute("SELECT oid::regclass::text FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' ORDER BY 1")
+            tables += [f"{row[0]} in {name}" for row in database]
+    return tables
+
+
 @contextlib.contextmanager
 def recovered(data: pathlib.Path, chosen: archive.Range, when: str) -> Iterator[tuple[str, str]]:
     """Yields the socket's directory, and a description of the state that was reached."""
@@ -220,7 +234,10 @@ def recovered(data: pathlib.Path, chosen: archive.Range, when: str) -> Iterator[
     else:
         last_commit = replay_until(data, chosen, parse_time(when))
     with private_server(data) as host:
-        yield host, f"{chosen.stanza} as of its commit at {format_time(last_commit or chosen.start, 'milliseconds')}"
+        state = f"{chosen.stanza} as of its commit at {format_time(last_commit or chosen.start, 'milliseconds')}"
+        if tables := unlogged_tables(host):
+            state += f"; the archive has no rows of unlogged tables, so these are empty: {textwrap.shorten(', '.join(tables), 300)}"
+        yield host, state
 
 
 def create_database() -> bool:

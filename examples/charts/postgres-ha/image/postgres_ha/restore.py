@@ -65,7 +65,8 @@ def load(host: str, name: str, temporary: str) -> Loaded:
     with subprocess.Popen(dump, stdout=subprocess.PIPE) as source:
         exit_status = subprocess.call(backup.PSQL, stdin=source.stdout)
     if exit_status != 0 or source.returncode != 0:
-        raise Failure(f"cannot load {name}")
+        advice = "from the archive, install a new release with restore.time, which needs no dump"
+        raise Failure(f"cannot load a dump of {name}, for the reason above; to restore it {advice}")
     run("vacuumdb", "--analyze-only", "--quiet", "--dbname", dsn(None, temporary))
     return Loaded(name, temporary, limit)
 
