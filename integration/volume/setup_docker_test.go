@@ -42,7 +42,7 @@ func TestBackupSetup(t *testing.T) {
 	setUp := "shoal backup setup " + url + "/backups"
 	run("shoal backup setup", 1, "not set up yet")
 	run(setUp, 1, "keys of the bucket are required")
-	run("shoal backup setup $PWD/local", 1, "own disk of node h1", "--allow-local")
+	run("shoal backup setup $PWD/local", 1, "local disk of node h1", "--allow-local")
 	run("shoal backup setup --allow-local /run/backups", 1, "h1 and h2 do not have the same repository")
 	run(keys+"shoal backup setup http://"+s.Host(2).Addr+":1/backups", 1, "cannot use the repository: node h1")
 	if left := run("shoal secret ls -q; shoal volume repository ls -q; ls", 0); strings.TrimSpace(left) != "compose.yaml" {

@@ -78,7 +78,7 @@ func checkNotLocal(probes []nodeProbe, url string) error {
 	if i < 0 {
 		return nil
 	}
-	return apierr.Invalid("%s is on the own disk of node %s, so the backups would be lost with that node; "+
+	return apierr.Invalid("%s is on a local disk of node %s, so the backups would be lost with that node; "+
 		"use S3 or a network share, or add --allow-local", url, probes[i].hostname)
 }
 

@@ -103,8 +103,8 @@ func (pl *Planner) SetUp(s volumespec.BackupSetup) (result volumespec.BackupSetu
 	result.Repository = spec.Repository
 	next := query.Deref(old)
 	next.Spec = spec
-	next.Backups = withoutFailure(next.Backups)
-	return result, pl.apply(append(retryVolumes(pl.v, spec.Name), state.Put(&next)))
+	next.Backups = pl.resumed(next.Backups, s.Init)
+	return result, pl.apply(append(pl.resumeVolumes(spec.Name, s.Init), state.Put(&next)))
 }
 
 // generatedPassword is the same for every setup of a cluster, so one that was interrupted can open the repository that
@@ -170,20 +170,25 @@ func (pl *Planner) apply(changes []state.Change) error {
 	return nil
 }
 
-// retryVolumes has the failed backups in a repository repeated at once, because new keys may be their remedy.
-func retryVolumes(v *state.View, repository string) (changes []state.Change) {
-	for _, s := range query.BackupSubjects(v) {
-		if s.Volume != nil && s.Policy.To == repository && s.Record.Error != "" {
+// resumeVolumes applies resumed to the volumes that are backed up to a repository.
+func (pl *Planner) resumeVolumes(repository string, startOver bool) (changes []state.Change) {
+	for _, s := range query.BackupSubjects(pl.v) {
+		if record := pl.resumed(s.Record, startOver); s.Volume != nil && s.Policy.To == repository && record != s.Record {
 			next := *s.Volume
-			next.Backups = withoutFailure(next.Backups)
+			next.Backups = record
 			changes = append(changes, state.Put(&next))
 		}
 	}
 	return changes
 }
 
-func withoutFailure(r state.BackupRecord) state.BackupRecord {
+// resumed has a failed backup repeated at once, because new keys may be its remedy. A repository that is started over
+// needs every backup again.
+func (pl *Planner) resumed(r state.BackupRecord, startOver bool) state.BackupRecord {
 	r.Error = ""
 	r.FailedAt = time.Time{}
+	if startOver && r.DueAt.After(pl.now) {
+		r.DueAt = pl.now.UTC().Round(0)
+	}
 	return r
 }

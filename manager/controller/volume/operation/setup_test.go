@@ -8,6 +8,7 @@ import (
 
 	"shoal/api/volumespec"
 	"shoal/core/volumerpc"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 
@@ -27,6 +28,24 @@ func TestCompareProbes(t *testing.T) {
 	if err != nil || !exists || !slices.Equal(nodes.Passed, []string{"b", "c"}) || !slices.Equal(nodes.Skipped, []string{"a"}) {
 		t.Errorf("got %v, %v, %v", nodes, exists, err)
 	}
+}
+
+func TestSetUpRepeatsBackupsOnlyInANewRepository(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.addVolume("db", hourlyBackups)
+		elapse(15 * time.Minute)
+		for _, startOver := range []bool{false, true} {
+			pl := &Planner{v: w.View(), now: time.Now()}
+			if _, err := pl.SetUp(volumespec.BackupSetup{URL: offsite().URL, Init: startOver}); err != nil {
+				w.t.Fatal(err)
+			}
+			isDue := func(s query.BackupSubject) bool { return !s.Record.DueAt.After(pl.now) }
+			subjects := query.BackupSubjects(pl.v)
+			if len(subjects) != 2 || isDue(subjects[0]) != startOver || isDue(subjects[1]) != startOver {
+				w.t.Errorf("with Init %v, the backups are %+v", startOver, subjects)
+			}
+		}
+	})
 }
 
 func TestSetUp(t *testing.T) {
