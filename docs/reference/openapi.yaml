@@ -6063,6 +6063,33 @@ components:
           format: int64
           type: integer
       type: object
+    volumespec.BackupSetup:
+      properties:
+        AllowLocal:
+          type: boolean
+        Credentials:
+          type: string
+        Init:
+          type: boolean
+        Password:
+          format: byte
+          nullable: true
+          type: string
+        URL:
+          type: string
+      type: object
+    volumespec.BackupSetupResult:
+      properties:
+        Nodes:
+          $ref: '#/components/schemas/volumespec.TestedNodes'
+        Repository:
+          $ref: '#/components/schemas/volumespec.Repository'
+        Updated:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
     volumespec.BackupStatus:
       properties:
         CheckedAt:
@@ -6534,6 +6561,19 @@ components:
         URL:
           type: string
       type: object
+    volumespec.Recovery:
+      properties:
+        Cluster:
+          type: string
+        Credentials:
+          type: string
+        Password:
+          format: byte
+          nullable: true
+          type: string
+        URL:
+          type: string
+      type: object
     volumespec.Register:
       properties:
         Class:
@@ -6565,6 +6605,8 @@ components:
       type: object
     volumespec.RepositoryStatus:
       properties:
+        AllowLocal:
+          type: boolean
         Backups:
           $ref: '#/components/schemas/volumespec.BackupStatus'
         Claims:
@@ -6589,6 +6631,11 @@ components:
           type: array
         URL:
           type: string
+        Volumes:
+          items:
+            type: string
+          nullable: true
+          type: array
       type: object
     volumespec.Resize:
       properties:
@@ -6661,6 +6708,8 @@ components:
       type: object
     volumespec.StoredRepository:
       properties:
+        AllowLocal:
+          type: boolean
         Cluster:
           $ref: '#/components/schemas/volumespec.BackupSchedule'
         CredentialsSecret:
@@ -6673,6 +6722,19 @@ components:
           type: string
         URL:
           type: string
+      type: object
+    volumespec.TestedNodes:
+      properties:
+        Passed:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Skipped:
+          items:
+            type: string
+          nullable: true
+          type: array
       type: object
     volumespec.Topology:
       properties:
@@ -6718,6 +6780,10 @@ components:
           type: array
         BackupAt:
           format: date-time
+          type: string
+        BackupOff:
+          type: boolean
+        BackupTo:
           type: string
         Backups:
           $ref: '#/components/schemas/volumespec.BackupStatus'
@@ -7120,6 +7186,61 @@ paths:
       summary: Download an encrypted backup
       tags:
         - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/backup-setup:
+    post:
+      operationId: BackupSetup
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.BackupSetup'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.BackupSetupResult'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Test a repository from every node, and store it with its secrets
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/backup-setup/check:
+    post:
+      operationId: BackupSetupCheck
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.BackupSetup'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Recovery'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Initialize a repository and test it from every node, but store nothing
+        in the cluster
+      tags:
+        - credentials
       x-roles:
         - local
         - client
@@ -11849,6 +11970,32 @@ paths:
         - client
         - manager
       x-verb: create
+  /shoal/v1/volume-repositories/{name}/recovery:
+    get:
+      operationId: RepositoryRecovery
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Recovery'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Get the secrets that a rebuild from a repository needs
+      tags:
+        - credentials
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
   /shoal/v1/volume-repositories/{name}/verify:
     post:
       operationId: ClusterBackupVerify

@@ -44,6 +44,7 @@ func TestGuides(t *testing.T) {
 		tiertest.FullOnly(t)
 		r := NewReader(t, s)
 		r.Replace["s3.example.com"] = url
+		r.Setup["h1#"] = "export AWS_ACCESS_KEY_ID=test-id AWS_SECRET_ACCESS_KEY=test-key\n"
 		r.Follow(t, "docs/guides/postgres.md")
 		rebootOnSSH(t, r)
 		r.Follow(t, "docs/guides/hosts.md")
@@ -61,7 +62,7 @@ func TestGuides(t *testing.T) {
 		secureURL, caFile := s.ServeTLS(t, gofakes3.New(bucket).Server())
 		ca, err := os.ReadFile(caFile)
 		harness.Must(t, err)
-		r.Replace["s3.example.com/backups/postgres"] = fmt.Sprintf("%s/backups/postgres\n  ca: %q", secureURL, ca)
+		r.Replace["s3://s3.example.com/backups/postgres"] = fmt.Sprintf("s3:%s/backups/postgres\n  ca: %q", secureURL, ca)
 		r.Setup["h1#"] = "export DOCKER_BUILDKIT=0 DOCKER_HOST=unix://" + first.DockerSocket() + " SHOAL_HOST=unix://" + first.ShoalSocket() + "\n"
 		r.Follow(t, "docs/guides/postgres-ha.md")
 	})

@@ -55,5 +55,5 @@ func followOnCall(t *testing.T, s *harness.Site, page string) {
 		run("shoal exec "+stack+"_db psql -U postgres -c 'TABLE orders'", "first order")
 		run("shoal exec "+stack+"_web cat /uploads/logo.png", "a picture")
 	}
-	run(`shoal stack rm --volumes shop staging && shoal volume repository rm offsite`)
+	run(`shoal stack rm --volumes shop staging && shoal volume repository rm offsite && shoal secret rm offsite-password`)
 }

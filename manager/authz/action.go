@@ -25,6 +25,7 @@ func action(rt route.Route, requested string) string {
 		"connect": "connect containers to networks", "disconnect": "disconnect containers from networks",
 		"providers": "manage providers", "rules": "manage providers", "{rule}": "manage providers", "volume-backups": "read backup repositories",
 		"files": "list the files of backups or snapshots", "download": "download the files of backups or snapshots",
+		"recovery": "read the recovery file", "backup-setup": "set up backups", "check": "set up backups",
 	}
 	verbs := map[route.Verb]string{route.Get: "read", route.Update: "change", route.Delete: "remove", route.Exec: "access", route.Proxy: "use"}
 	if rt.Resource == route.Stacks {

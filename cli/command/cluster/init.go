@@ -113,7 +113,7 @@ func runInit(ctx context.Context, s *command.Shell, m *memberFlags, c *clusterFl
 		return err
 	}
 	fmt.Fprintln(s.Out, "To add a manager to this swarm, run 'shoal join-token manager' and follow the instructions.")
-	fmt.Fprintln(s.Out, "Backups are encrypted. Run 'shoal backup --show-key' and keep the key outside the cluster.")
+	fmt.Fprintln(s.Out, "Nothing is backed up outside the cluster yet. Run 'shoal backup setup s3://ENDPOINT/BUCKET'.")
 	if s.Host.Socket() != "" {
 		fmt.Fprintf(s.Out, "\nTo use the docker CLI with this swarm, run:\n\n    docker context create shoal --docker host=%s\n    docker context use shoal\n", s.Host.Addr)
 	}

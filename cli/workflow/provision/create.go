@@ -73,7 +73,7 @@ func Create(ctx context.Context, s *command.Shell, setup Setup, destinations []s
 		f.warn("%s", advice)
 	}
 	fmt.Fprintln(s.Out, "\nAll hosts are nodes. Deploy a compose file with 'shoal deploy NAME'.\n"+
-		"Backups are encrypted. Run 'shoal backup --show-key' and keep the key outside the cluster.")
+		"Nothing is backed up outside the cluster yet. Run 'shoal backup setup s3://ENDPOINT/BUCKET'.")
 	return nil
 }
 
