@@ -241,6 +241,21 @@ func TestReplicatedPostgres(t *testing.T) {
 	}
 }
 
+func TestReplicatedPostgresLeavesOutWhatItsArchiveHas(t *testing.T) {
+	c := load(t, "../../../examples/charts/postgres-ha")
+	for value, want := range map[string]int{"replicas=3": 0, "archive.url=s3://host/b": 2, "archive.url=s3://host/b,backup.repository=offsite": 1} {
+		rendered, err := chart.Render(t.Context(), c, chart.RenderOptions{Release: "r", Values: chart.ValueFlags{Set: []string{value}}})
+		must(t, err)
+		leftOut := 0
+		for _, claim := range rendered.Content.Spec.Claims {
+			if claim.Labels["shoal.volume.backup"] == "false" {
+				leftOut++
+			}
+		}
+		equal(t, value, leftOut, want)
+	}
+}
+
 func TestReplicatedPostgresReusesValuesOfItsFirstVersion(t *testing.T) {
 	c := load(t, "../../../examples/charts/postgres-ha")
 	const computed = `{image: "postgres-ha:1.0.0", replicas: 3, database: app, username: app, password: "", parameters: {},

@@ -28,6 +28,9 @@ services:
 
 volumes:
   {{ $name }}-backup:
+    {{- if and (or .Values.archive.url .Values.archive.volume) (not .Values.backup.repository) }}
+    labels: {shoal.volume.backup: "false"}
+    {{- end }}
     x-claim:
       {{- range $key, $value := .Values.backup.storage }}
       {{ $key }}: {{ $value | quote }}

@@ -55,6 +55,10 @@ networks:
 
 volumes:
   {{ $name }}-data:
+    {{- if or .Values.archive.url .Values.archive.volume }}
+    # After a rebuild, empty servers restore the end of the archive, which is newer than any backup of their volumes.
+    labels: {shoal.volume.backup: "false"}
+    {{- end }}
     x-claim:
       {{- range $key, $value := .Values.storage }}
       {{ $key }}: {{ $value | quote }}
