@@ -24,7 +24,7 @@ const onlyUsage = "Do not restore the other volumes that were captured with it"
 func repositoryFlags(f *command.Flags) *volumespec.Repository {
 	r := &volumespec.Repository{}
 	f.Text(&r.URL, "repo", "Name of a stored repository, an absolute directory on the node, or s3:ENDPOINT/BUCKET[/PREFIX]").
-		Def("the claim's, or the only one")
+		Def("the volume's, or the only one")
 	f.Text(&r.PasswordSecret, "password-secret", "Secret that holds the repository's password (required with a URL)")
 	f.Text(&r.CredentialsSecret, "credentials-secret", "Secret with the lines AWS_ACCESS_KEY_ID=VALUE and AWS_SECRET_ACCESS_KEY=VALUE")
 	return r
@@ -46,7 +46,7 @@ func resolveRepository(ctx context.Context, api *client.Client, r *volumespec.Re
 	return checkURL(r)
 }
 
-// defaultRepository returns the name of the only stored repository, or of the one in the schedule of a volume's claim.
+// defaultRepository returns the name of the only stored repository, or of the one in the schedule of a volume or its claim.
 func defaultRepository(ctx context.Context, api *client.Client, volume string) (string, error) {
 	repositories, err := api.ListRepositories(ctx)
 	switch {
@@ -59,6 +59,9 @@ func defaultRepository(ctx context.Context, api *client.Client, volume string) (
 	}
 	claim := volume
 	if v, err := api.InspectVolume(ctx, volume); err == nil { // a claim may have no volume, and a restore creates one
+		if v.BackupTo != "" {
+			return v.BackupTo, nil
+		}
 		claim = v.Name
 	}
 	var choices []string
