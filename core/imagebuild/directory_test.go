@@ -74,6 +74,12 @@ func TestWhatIsSentOfAContext(t *testing.T) {
 	}{
 		{"everything", all, section{}, "Dockerfile", []string{"Dockerfile", "deploy/Prod", "docs/a.md", "docs/keep.md", "main.go", "node_modules/a/b"}},
 		{
+			"a recovery file", map[string]string{"Dockerfile": "FROM scratch", "shoal-recovery.yaml": "r", "ops/shoal-recovery.yaml": "r"},
+			section{},
+			"Dockerfile",
+			[]string{"Dockerfile"},
+		},
+		{
 			"ignored, but for an exception", with(map[string]string{".dockerignore": "# tools\nnode_modules\ndocs/*\n!docs/keep.md\n"}),
 			section{},
 			"Dockerfile",

@@ -31,6 +31,17 @@ func run(t *testing.T, dir, script string) string {
 	return lines[len(lines)-1]
 }
 
+func TestExclude(t *testing.T) {
+	dir := t.TempDir()
+	run(t, dir, prepared+"git worktree add -q ../linked && printf other >.git/info/exclude && touch other ../linked/app/'key[1].yaml'")
+	if isInCheckout, err := Exclude(filepath.Join(dir, "linked", "app", "key[1].yaml")); !isInCheckout || err != nil {
+		t.Fatalf("got %v, %v", isInCheckout, err)
+	}
+	if changes := run(t, dir, "git -C linked status --porcelain; git -C repo status --porcelain"); changes != "" {
+		t.Errorf("Git shows %q", changes)
+	}
+}
+
 func TestCommit(t *testing.T) {
 	for name, c := range map[string]struct {
 		script   string

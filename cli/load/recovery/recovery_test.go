@@ -2,6 +2,8 @@ package recovery
 
 import (
 	"encoding/base64"
+	"errors"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -33,6 +35,23 @@ func TestEveryPasswordSurvives(t *testing.T) {
 		if sent, _ := base64.StdEncoding.DecodeString(got.Rebuild().PasswordBase64); string(sent) != password {
 			t.Errorf("%q: the request has %q", password, sent)
 		}
+	}
+}
+
+func TestSaveReplacesOnlyWhatItRepeats(t *testing.T) {
+	path := filepath.Join(t.TempDir(), DefaultName)
+	newKeys, otherCluster, otherPassword := sample(), sample(), sample()
+	newKeys.Credentials = "AWS_ACCESS_KEY_ID=new\n"
+	otherCluster.Cluster = "c2"
+	otherPassword.Password = "other"
+	if err := errors.Join(sample().Save(path), newKeys.Save(path)); err != nil {
+		t.Fatal(err)
+	}
+	if otherCluster.Save(path) == nil || otherPassword.Save(path) == nil {
+		t.Error("a file that opens other backups was replaced")
+	}
+	if got, err := Load(path); got != newKeys {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }
 
