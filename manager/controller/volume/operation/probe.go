@@ -3,6 +3,7 @@ package operation
 import (
 	"cmp"
 	"context"
+	"path"
 	"slices"
 	"time"
 
@@ -71,6 +72,12 @@ func (c *Controller) probeNode(ctx context.Context, pl *Planner, n *state.Node, 
 		p.err = cmp.Or(err, c.onNode(n.ID, pl.checkAgent(n, volumerpc.Rsync)))
 	}
 	return p
+}
+
+// mustNotBeLocal exempts a stored repository, unless it is started over: its share may only be unmounted.
+func mustNotBeLocal(v *state.View, url string, startOver, allowLocal bool) bool {
+	isNew := storedAt(v, url) == nil || startOver
+	return isNew && path.IsAbs(url) && !allowLocal
 }
 
 func checkNotLocal(probes []nodeProbe, url string) error {

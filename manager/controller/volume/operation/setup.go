@@ -56,14 +56,14 @@ func (c *Controller) CheckSetup(ctx context.Context, pl *Planner, s volumespec.B
 	if err != nil {
 		return none, nodes, err
 	}
-	isStored := storedAt(before, s.URL) != nil
 	probes := c.probeNodes(ctx, repository)
-	if err := checkNotLocal(probes, s.URL); err != nil && !isStored && !s.AllowLocal {
+	if err := checkNotLocal(probes, s.URL); err != nil && mustNotBeLocal(before, s.URL, s.Init, s.AllowLocal) {
 		return none, nodes, err
 	}
 	nodes, exists, err := compareProbes(probes, s.URL)
 	if err == nil && !exists {
-		if err := c.open(ctx, repository, s.Init, isStored || hadBackups(before, s.URL)); err != nil {
+		isExpected := storedAt(before, s.URL) != nil || hadBackups(before, s.URL)
+		if err := c.open(ctx, repository, s.Init, isExpected); err != nil {
 			return none, nodes, err
 		}
 		nodes, _, err = compareProbes(c.probeNodes(ctx, repository), s.URL) // the node that has opened it is among them

@@ -48,6 +48,25 @@ func TestSetUpRepeatsBackupsOnlyInANewRepository(t *testing.T) {
 	})
 }
 
+func TestStoredLocalDirectoryKeepsWorking(t *testing.T) {
+	withRepository(t, func(w *world) {
+		r := offsite()
+		r.Name = "near"
+		r.URL = "/local/backups"
+		w.Put(&state.BackupRepository{Spec: r})
+		elapse(time.Minute)
+		check := func(s volumespec.BackupSetup) error {
+			_, _, err := w.controller().CheckSetup(w.t.Context(), &Planner{v: w.View()}, s)
+			return err
+		}
+		err := errors.Join(check(volumespec.BackupSetup{URL: r.URL}), check(volumespec.BackupSetup{URL: r.URL, Init: true, AllowLocal: true}))
+		if err != nil {
+			w.t.Error(err)
+		}
+		wantError(w.t, check(volumespec.BackupSetup{URL: r.URL, Init: true}), "add --allow-local")
+	})
+}
+
 func TestSetUp(t *testing.T) {
 	withRepository(t, func(w *world) {
 		pl := &Planner{v: w.View(), seed: "seed", now: time.Now()}

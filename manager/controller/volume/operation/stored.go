@@ -21,6 +21,9 @@ import (
 	"shoal/raftstore/state"
 )
 
+// maxOpenTime limits the opening or initialization of a repository.
+const maxOpenTime = 50 * time.Second
+
 func findRepository(v *state.View, name string) (*state.BackupRepository, error) {
 	if r := v.BackupRepository(name); r != nil {
 		return r, nil
@@ -120,7 +123,7 @@ func (c *Controller) OpenRepository(ctx context.Context, pl *Planner, name strin
 	if err != nil {
 		return err
 	}
-	if isNew := storedAt(pl.v, spec.URL) == nil; isNew && path.IsAbs(spec.URL) && !spec.AllowLocal {
+	if mustNotBeLocal(pl.v, spec.URL, spec.Init, spec.AllowLocal) {
 		// A node that fails here is no reason to refuse: one is enough to open the repository.
 		if err := checkNotLocal(c.probeNodes(ctx, repository), spec.URL); err != nil {
 			return err
@@ -136,6 +139,9 @@ func (c *Controller) open(ctx context.Context, repository volumerpc.Repository, 
 		return err
 	}
 	defer c.slots.release(wanted)
+	// An initialization that a client's Ctrl-C ends leaves a key without a repository, which restic refuses to complete.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxOpenTime)
+	defer cancel()
 	err := c.onAnyNode(ctx, path.IsAbs(repository.URL), func(ctx context.Context, a volumerpc.Archiver) error {
 		if isExpected && !startOver { // a mistyped URL must not start an empty repository
 			if _, err := a.Catalog(ctx, repository); err != nil {
