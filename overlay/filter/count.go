@@ -22,9 +22,9 @@ func count(name string) []expr.Any {
 
 // addCounters creates named counters. Unlike those in rules, they keep their
 // values when backends change, and do not disturb the audit.
-func (b *batch) addCounters(names []string, initial map[string]uint64) {
+func (b *batch) addCounters(names []string) {
 	for _, name := range names {
-		b.conn.AddObj(&nftables.CounterObj{Table: b.table, Name: counterPrefix + name, Packets: initial[name]})
+		b.conn.AddObj(&nftables.CounterObj{Table: b.table, Name: counterPrefix + name})
 	}
 }
 

@@ -145,29 +145,36 @@ func sameFrame(a, b Want) bool {
 		a.Port == b.Port && a.SealedPort == b.SealedPort && a.Resolver == b.Resolver && slices.Equal(a.MeshPools, b.MeshPools) && slices.Equal(a.Homes, b.Homes)
 }
 
-// replace makes the table anew.
+// replace writes the whole table, whatever it contains.
 func (f *Filter) replace() (changed int, err error) {
 	f.clean = false
 	f.tampered.Store(false)
 	if err := setZones(f.want); err != nil {
 		return 0, err
 	}
-	conn, err := dial()
-	if err != nil {
-		return 0, fmt.Errorf("nftables: %w", err)
-	}
-	b := newBatch(conn)
-	b.exempt, b.queue = f.ports.exemptions(), f.queue
-	var counts map[string]uint64
-	if len(f.want.Counters) > 0 {
-		counts, _ = ReadCounters() // unreadable counters restart at zero
-	}
-	b.build(f.want, counts)
-	if err := f.commitKeepingPolicies(b); err != nil {
-		return 0, err
+	if err := f.rewrite((*batch).emptyTable); err != nil {
+		// The kernel cannot change the hook of a chain or the type of a set.
+		f.log.Warn("failed to rewrite the nftables table in place; recreating it", "error", err)
+		if err := f.rewrite((*batch).recreateTable); err != nil {
+			return 0, err
+		}
 	}
 	wakeup.Send(f.udpChanged) // the rules may have been missing
 	return len(f.want.VIPs) + len(f.want.Ports), nil
+}
+
+// rewrite clears the table and fills it, in one transaction.
+func (f *Filter) rewrite(clearTable func(*batch)) error {
+	conn, err := dial()
+	if err != nil {
+		return fmt.Errorf("nftables: %w", err)
+	}
+	b := newBatch(conn)
+	b.exempt, b.queue = f.ports.exemptions(), f.queue
+	clearTable(b)
+	b.build(f.want)
+	b.removeUnused(f.want)
+	return f.commit(b)
 }
 
 // change makes the difference.
@@ -180,7 +187,7 @@ func (f *Filter) change(before, after Want) (changed int, err error) {
 	b := newBatch(conn)
 	b.queue = f.queue
 	added, removed := without(after.Counters, before.Counters), without(before.Counters, after.Counters)
-	b.addCounters(added, nil)
+	b.addCounters(added)
 	for name, t := range had { // first: a new range may include their ports
 		if _, still := have[name]; !still {
 			b.removeTarget(t)
@@ -359,7 +366,7 @@ func Purge() error {
 		return fmt.Errorf("nftables: %w", err)
 	}
 	published, _ := conn.GetSetElements(newBatch(conn).known(setPorts)) // fails if there is no table
-	for _, t := range []*nftables.Table{{Name: TableName, Family: nftables.TableFamilyINet}, zonesTable(), copyTable()} {
+	for _, t := range []*nftables.Table{{Name: TableName, Family: nftables.TableFamilyINet}, zonesTable()} {
 		conn.AddTable(t) // so that there is one to delete
 		conn.DelTable(t)
 	}

@@ -39,6 +39,7 @@ type batch struct {
 	// exempt matches traffic to published ports that belongs to host programs.
 	exempt [][]expr.Any
 	queue  queueFunc
+	unused leftovers
 }
 
 func newBatch(conn *nftables.Conn) *batch {
@@ -135,7 +136,10 @@ func shapes() map[string]nftables.Set {
 }
 
 func (b *batch) chain(name string, kind nftables.ChainType, hook *nftables.ChainHook, priority int) func(...[]expr.Any) {
-	c := b.conn.AddChain(&nftables.Chain{Name: name, Table: b.table, Type: kind, Hooknum: hook, Priority: new(nftables.ChainPriority(priority))}) //nolint:gosec // small
+	c := b.addChain(&nftables.Chain{
+		Name: name, Table: b.table, Type: kind, Hooknum: hook, Policy: new(nftables.ChainPolicyAccept),
+		Priority: new(nftables.ChainPriority(priority)), //nolint:gosec // small
+	})
 	return func(parts ...[]expr.Any) {
 		b.conn.AddRule(&nftables.Rule{Table: b.table, Chain: c, Exprs: rule(parts...)})
 	}
@@ -153,11 +157,7 @@ func (b *batch) natChain(name string, hook *nftables.ChainHook, priority int) fu
 	}
 }
 
-// reset replaces the table with one that has only the sets.
-func (b *batch) reset(w Want) {
-	b.conn.AddTable(b.table) // so that there is one to delete
-	b.conn.DelTable(b.table)
-	b.conn.AddTable(b.table)
+func (b *batch) addSets(w Want) {
 	elements := elementsOf(w)
 	for name, shape := range shapes() {
 		if name == mapZones {
@@ -172,12 +172,12 @@ func (b *batch) reset(w Want) {
 	}
 }
 
-// build makes the whole table in place of the one that there is.
-func (b *batch) build(w Want, counts map[string]uint64) {
-	b.reset(w)
+// build fills a table that has no rules and no elements.
+func (b *batch) build(w Want) {
+	b.addSets(w)
 	b.guard(w)
 	b.mark(w)
-	b.addCounters(w.Counters, counts)
+	b.addCounters(w.Counters)
 	for _, t := range targetsOf(w) {
 		b.addTarget(t)
 	}

@@ -73,7 +73,7 @@ func targetsOf(w Want) map[string]target {
 }
 
 func (b *batch) addTarget(t target) {
-	b.conn.AddChain(&nftables.Chain{Name: t.chain, Table: b.table})
+	b.addChain(&nftables.Chain{Name: t.chain, Table: b.table})
 	b.choose(t)
 	b.add(t.verdicts, t.elements())
 }

@@ -231,13 +231,25 @@ func (f *Filter) release() error {
 	return exemptNewPorts()
 }
 
-// write is one transaction. The caller holds f.writing.
+// write changes the table to want. The caller holds f.writing.
 func (f *Filter) write(want elements) error {
 	had := f.written
 	if had != nil && maps.Equal(had, want) {
 		return nil
 	}
 	f.written = nil
+	err := commit(had, want)
+	if err != nil && had == nil && Purge() == nil { // the kernel cannot change the hook of a chain or the type of a set
+		err = commit(nil, want)
+	}
+	if err == nil {
+		f.written = want
+	}
+	return err
+}
+
+// commit is one transaction. It writes the whole table if had is nil.
+func commit(had, want elements) error {
 	conn, err := nftables.New(nftables.WithSockOptions(func(c *socket.Conn) error {
 		return errors.Join(c.SetReadBuffer(bufferBytes), c.SetWriteBuffer(bufferBytes))
 	}))
@@ -253,6 +265,5 @@ func (f *Filter) write(want elements) error {
 	if err != nil {
 		return fmt.Errorf("nftables: change the bridge table %s, which needs CONFIG_NF_TABLES_BRIDGE: %w", TableName, err)
 	}
-	f.written = want
 	return nil
 }

@@ -32,7 +32,7 @@ func table() *nftables.Table {
 func chain() *nftables.Chain {
 	return &nftables.Chain{
 		Name: "sources", Table: table(), Type: nftables.ChainTypeFilter,
-		Hooknum: nftables.ChainHookPrerouting, Priority: nftables.ChainPriorityRef(priority),
+		Hooknum: nftables.ChainHookPrerouting, Priority: nftables.ChainPriorityRef(priority), Policy: new(nftables.ChainPolicyAccept),
 	}
 }
 
@@ -131,12 +131,13 @@ func rules() [][]expr.Any {
 	return all
 }
 
-// queueTable replaces the table with one whose sets are empty.
+// queueTable writes the rules and empties the sets. It keeps a chain that exists, because a frame could pass a new one
+// just before the commit and the old one just after it, and so meet no rule.
 func queueTable(conn *nftables.Conn) (err error) {
-	queueRemoval(conn)
-	conn.AddTable(table())
+	conn.FlushTable(conn.AddTable(table()))
 	for _, set := range sets() {
 		err = errors.Join(err, conn.AddSet(set, nil))
+		conn.FlushSet(set)
 	}
 	sources := conn.AddChain(chain())
 	for _, exprs := range rules() {
@@ -154,10 +155,6 @@ func exemptNewPorts() error {
 		return fmt.Errorf("nftables: change table %s: %w", TableName, err)
 	}
 	return nil
-}
-
-func queueRemoval(conn *nftables.Conn) {
-	conn.DelTable(conn.AddTable(table())) // so that there is one to delete
 }
 
 // queueElements passes the elements of each set to change, which adds or deletes them.
@@ -198,7 +195,7 @@ func Purge() error {
 	if _, err := conn.ListTableOfFamily(TableName, nftables.TableFamilyBridge); err != nil {
 		return nil //nolint:nilerr // there is no table, or the kernel lacks its family
 	}
-	queueRemoval(&conn)
+	conn.DelTable(table())
 	if err := conn.Flush(); err != nil {
 		return fmt.Errorf("nftables: remove table %s: %w", TableName, err)
 	}
