@@ -67,8 +67,7 @@ func nextEra(c *state.Cluster, now time.Time) *state.Cluster {
 // Restore makes r.Dir, which must be empty, the log of a cluster with this one
 // manager, in the state of a backup. first is this node if the backup does not
 // have it, else nil. It returns the era that begins.
-func Restore(r Replica, backup *state.View, first *state.Node, known Known) (era uint64, err error) {
-	now := time.Now().UTC()
+func Restore(r Replica, backup *state.View, first *state.Node, known Known, now time.Time) (era uint64, err error) {
 	draft := state.NewDraft(backup) // several steps, since each may put a node
 	if err := migrate.Apply(draft); err != nil {
 		return 0, err

@@ -28,7 +28,7 @@ func TestAManagerWithoutALeaderLetsUnknownManagersIn(t *testing.T) {
 	v := statetest.View(cluster, statetest.Node("m1"), statetest.Node("old"))
 	// The log names m1 alone, so m2 waits for a leader.
 	replica := manager.Replica{Dir: filepath.Join(t.TempDir(), "raft"), NodeID: "m1", Addr: "127.0.0.1:1", Key: make([]byte, 32)}
-	if _, err := manager.Restore(replica, v, nil, manager.Known{}); err != nil {
+	if _, err := manager.Restore(replica, v, nil, manager.Known{}, time.Now().UTC()); err != nil {
 		t.Fatal(err)
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")

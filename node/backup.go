@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"strconv"
+	"time"
 
 	"github.com/containerd/errdefs"
 
@@ -77,7 +78,7 @@ func (n *Node) handleRestore(w http.ResponseWriter, r *http.Request) (string, er
 		return "", err
 	}
 	q := r.URL.Query()
-	nodeID, err := n.restore(context.WithoutCancel(r.Context()), backup, q.Get("listenAddr"), q.Get("advertiseAddr"))
+	nodeID, err := n.restore(context.WithoutCancel(r.Context()), backup, q.Get("listenAddr"), q.Get("advertiseAddr"), nil)
 	if err != nil {
 		return "", err
 	}
@@ -85,17 +86,29 @@ func (n *Node) handleRestore(w http.ResponseWriter, r *http.Request) (string, er
 	return nodeID, nil
 }
 
-func (n *Node) restore(ctx context.Context, backup *state.View, listen, advertise string) (nodeID string, err error) {
+// beforeRestore is called when a restore has passed its checks, with the time that becomes the cluster's RestoredAt.
+type beforeRestore func(context.Context, time.Time) error
+
+// run returns that time. There may be no function.
+func (before beforeRestore) run(ctx context.Context) (time.Time, error) {
+	now := time.Now().UTC()
+	if before == nil {
+		return now, nil
+	}
+	return now, before(ctx, now)
+}
+
+func (n *Node) restore(ctx context.Context, backup *state.View, listen, advertise string, before beforeRestore) (nodeID string, err error) {
 	n.change.Lock()
 	defer n.change.Unlock()
 	if m, _ := n.current(); m != nil {
-		return n.restoreHere(ctx, backup, api.NodeAddresses{ListenAddr: listen, AdvertiseAddr: advertise})
+		return n.restoreHere(ctx, backup, api.NodeAddresses{ListenAddr: listen, AdvertiseAddr: advertise}, before)
 	}
 	e, err := n.enrollment(listen, advertise, "")
 	if err != nil {
 		return "", err
 	}
-	m, err := n.restored(ctx, backup, e)
+	m, err := n.restored(ctx, backup, e, before)
 	if err != nil {
 		return "", errors.Join(err, n.cfg.dir().Wipe())
 	}
@@ -103,20 +116,24 @@ func (n *Node) restore(ctx context.Context, backup *state.View, listen, advertis
 }
 
 // restored writes what a new host needs to manage the cluster of a backup.
-func (n *Node) restored(ctx context.Context, backup *state.View, e enroll.Enrollment) (*member, error) {
+func (n *Node) restored(ctx context.Context, backup *state.View, e enroll.Enrollment, before beforeRestore) (*member, error) {
 	first, err := e.FirstManager(ctx, backup.Cluster(), "")
+	if err != nil {
+		return nil, err
+	}
+	now, err := before.run(ctx)
 	if err != nil {
 		return nil, err
 	}
 	r := first.Record
 	replica := manager.Replica{Dir: e.Dir.RaftDir(), NodeID: r.NodeID, Addr: r.Advertise, Key: first.DataKey, Level: e.Level, Log: n.log}
-	r.Era, err = manager.Restore(replica, backup, first.Node, manager.Known{})
+	r.Era, err = manager.Restore(replica, backup, first.Node, manager.Known{}, now)
 	return newMember(n, r, nil), err
 }
 
 // restoreHere puts a backup in the place of what this manager knows. It stays
 // the node that it is, and its containers run on.
-func (n *Node) restoreHere(ctx context.Context, backup *state.View, to api.NodeAddresses) (nodeID string, err error) {
+func (n *Node) restoreHere(ctx context.Context, backup *state.View, to api.NodeAddresses, before beforeRestore) (nodeID string, err error) {
 	m, err := n.lost(ctx)
 	if err != nil {
 		return "", err
@@ -134,7 +151,11 @@ func (n *Node) restoreHere(ctx context.Context, backup *state.View, to api.NodeA
 	if err := os.RemoveAll(aside.Dir); err != nil { // of a try that was cut short
 		return "", err
 	}
-	if r.Era, err = manager.Restore(aside, backup, nil, m.known(ctx, backup)); err != nil {
+	now, err := before.run(ctx)
+	if err != nil {
+		return "", err
+	}
+	if r.Era, err = manager.Restore(aside, backup, nil, m.known(ctx, backup), now); err != nil {
 		return "", err
 	}
 	r.LogEra = r.Era

@@ -42,6 +42,11 @@ func (c *Client) Recovery(ctx context.Context, repository string) (volumespec.Re
 	return get[volumespec.Recovery](ctx, c, objectPath("volume-repositories", repository)+"/recovery")
 }
 
+// TakeOverRepository continues the backups to a repository that a restored copy of the cluster uses, and stops those of the copy.
+func (c *Client) TakeOverRepository(ctx context.Context, name string) error {
+	return c.call(ctx, http.MethodPost, objectPath("volume-repositories", name)+"/take-over", nil, struct{}{}, nil)
+}
+
 // BackupCluster starts a backup of the cluster's state and built images to a repository.
 func (c *Client) BackupCluster(ctx context.Context, name string) (volumespec.Operation, error) {
 	return post[volumespec.Operation](ctx, c, objectPath("volume-repositories", name)+"/backup", struct{}{})

@@ -28,6 +28,7 @@ func volumeOperationRoutes() []Route {
 		{"GET /shoal/v1/volume-repositories/{name}/recovery", Leader, Get, Credentials, admins()},
 		{"POST /shoal/v1/backup-setup/check", Leader, Create, Credentials, admins()},
 		{"POST /shoal/v1/backup-setup", Leader, Create, Backups, admins()},
+		{"POST /shoal/v1/volume-repositories/{name}/take-over", Leader, Update, Backups, admins()},
 		{"POST /shoal/v1/volumes/{id}/verify", Leader, Create, Backups, admins()},
 		{"POST /shoal/v1/volume-backups/restore", Leader, Update, Backups, admins()},
 		{"POST /shoal/v1/rebuild", Node, Update, Cluster, admins()},

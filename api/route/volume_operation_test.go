@@ -65,6 +65,9 @@ func volumeDataOperations() map[string]operation {
 			id: "BackupSetup", summary: "Test a repository from every node, and store it with its secrets",
 			in: volumespec.BackupSetup{}, out: volumespec.BackupSetupResult{},
 		},
+		"POST /volume-repositories/{name}/take-over": {
+			id: "RepositoryTakeOver", summary: "Continue backups to a repository that a restored copy of the cluster uses",
+		},
 		"POST /volumes/{id}/verify": {
 			id: "VolumeBackupVerify", summary: "Start verifying a backup of a volume",
 			in: volumespec.Verify{}, out: volumespec.Operation{},

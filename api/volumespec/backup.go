@@ -124,6 +124,8 @@ const (
 	BackupFailed  BackupProblemKind = "failed"
 	BackupOverdue BackupProblemKind = "overdue"
 	BackupDamaged BackupProblemKind = "damaged"
+	// BackupReplaced means that a restored copy of the cluster uses the repository.
+	BackupReplaced BackupProblemKind = "replaced"
 )
 
 // BackupProblem is a reason not to rely on backups. An object has at most one.
@@ -152,6 +154,7 @@ type Rebuild struct {
 	Credentials   string `json:",omitempty"` // lines such as AWS_ACCESS_KEY_ID=VALUE
 	Key           string // the cluster's backup key
 	Backup        string `json:",omitempty"` // ID; unset, the newest
+	Cluster       string `json:",omitempty"` // ID of the cluster; unset, the one that Key belongs to
 	ListenAddr    string `json:",omitempty"`
 	AdvertiseAddr string `json:",omitempty"`
 	// PasswordBase64 is the content of the password's file, in any encoding. It takes precedence over Password.

@@ -101,6 +101,10 @@ type Backup struct {
 	Incomplete bool `json:",omitempty"`
 	// Earlier means that a newer volume has reused the name.
 	Earlier bool `json:",omitempty"`
+	// Generation is when the cluster that created it had last been restored, in milliseconds since 1970.
+	Generation int64 `json:",omitempty" level:"6"`
+	// Diverged means that another copy of the cluster has created it, such as a lost host that returned after a rebuild.
+	Diverged bool `json:",omitempty" level:"6"`
 }
 
 // Status returns what is known of the backup, in words.
@@ -111,6 +115,9 @@ func (b Backup) Status() string {
 	}
 	if b.Earlier {
 		status += ", of an earlier volume"
+	}
+	if b.Diverged {
+		status += ", of another generation"
 	}
 	return status
 }

@@ -21,6 +21,8 @@ type Archiver interface {
 	Catalog(context.Context, Repository) (Catalog, error)
 	// Forget removes backups. It is ErrUnavailable while the repository is locked.
 	Forget(context.Context, ForgetRequest) error
+	// StartGeneration records a generation.
+	StartGeneration(context.Context, GenerationRequest) error
 	// StoreState stores a cluster's state and reads it back.
 	StoreState(context.Context, StateRequest) (Result, error)
 	// LoadState returns what StoreState has stored. Damage is ErrDataLoss.
@@ -37,7 +39,7 @@ type Archiver interface {
 
 // Origin says who created a backup, so that retention removes nobody else's.
 type Origin struct {
-	Cluster string `json:",omitempty"`
+	Cluster string `json:",omitempty"` // see Generation.Tag
 	Series  string `json:",omitempty"` // unset for a manual backup
 }
 
@@ -112,16 +114,17 @@ type CheckMount struct {
 
 func archiverMethods(a Archiver) map[string]http.HandlerFunc {
 	return map[string]http.HandlerFunc{
-		"open-repository": change(a.OpenRepository),
-		"probe":           query(a.ProbeRepository),
-		"catalog":         query(a.Catalog),
-		"forget":          change(a.Forget),
-		"store-state":     query(a.StoreState),
-		"load-state":      query(a.LoadState),
-		"store-image":     change(a.StoreImage),
-		"verify-image":    change(a.VerifyImage),
-		"load-image":      query(a.LoadImage),
-		"check-data":      change(a.CheckData),
+		"open-repository":  change(a.OpenRepository),
+		"probe":            query(a.ProbeRepository),
+		"catalog":          query(a.Catalog),
+		"forget":           change(a.Forget),
+		"store-state":      query(a.StoreState),
+		"load-state":       query(a.LoadState),
+		"store-image":      change(a.StoreImage),
+		"verify-image":     change(a.VerifyImage),
+		"load-image":       query(a.LoadImage),
+		"check-data":       change(a.CheckData),
+		"start-generation": change(a.StartGeneration),
 	}
 }
 
@@ -143,6 +146,11 @@ func (c *Client) Catalog(ctx context.Context, r Repository) (Catalog, error) {
 // Forget implements Archiver.
 func (c *Client) Forget(ctx context.Context, r ForgetRequest) error {
 	return c.change(ctx, "forget", r)
+}
+
+// StartGeneration implements Archiver.
+func (c *Client) StartGeneration(ctx context.Context, r GenerationRequest) error {
+	return c.change(ctx, "start-generation", r)
 }
 
 // StoreState implements Archiver.

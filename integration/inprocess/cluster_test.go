@@ -43,6 +43,7 @@ type machine struct {
 	level         int // the feature level of its version of shoal; 0: the present one
 	tuneStore     func(*raftstore.Config)
 	dashboard     node.DashboardConfig
+	hasStorage    bool // it can run restic: see storageEngine
 	probesHost    bool // network probes reach addr: see probedEngine
 
 	cancel context.CancelFunc // nil: stopped

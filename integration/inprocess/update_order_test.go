@@ -42,6 +42,9 @@ func (e probedEngine) Inspect(ctx context.Context, id string) (*engine.Container
 }
 
 func (m *machine) workerEngine() worker.Engine {
+	if m.hasStorage {
+		return storageEngine{Fake: m.engine, root: m.dir}
+	}
 	if m.probesHost {
 		return probedEngine{m.engine, netip.MustParseAddr(m.addr)}
 	}

@@ -26,6 +26,7 @@ func (a *API) addRepositoryRoutes(add func(method, pattern string, h handler)) {
 	}))
 	add("POST", "/shoal/v1/backup-setup/check", withBody(a.checkBackupSetup))
 	add("POST", "/shoal/v1/backup-setup", withBody(a.setUpBackups))
+	add("POST", path+"/{name}/take-over", withBody(a.takeOverRepository))
 	add("POST", "/shoal/v1/volumes/{id}/verify", withBody(a.verifyBackup))
 	add("POST", "/shoal/v1/volume-backups/restore", withBody(a.restoreLost))
 }
@@ -88,6 +89,16 @@ func (a *API) setUpBackups(w http.ResponseWriter, r *http.Request, request volum
 		}
 		result.Nodes = tested
 		return encode(result)
+	})
+}
+
+func (a *API) takeOverRepository(w http.ResponseWriter, r *http.Request, _ struct{}, body []byte) error {
+	var generation int64
+	return a.afterReading(w, r, body, func(ctx context.Context, pl *operation.Planner) (err error) {
+		generation, err = a.config.VolumeOperations.StartGeneration(ctx, pl, pathRef(r))
+		return err
+	}, func(_ *state.View, pl *operation.Planner) ([]byte, error) {
+		return nil, pl.TakeOver(pathRef(r), generation)
 	})
 }
 

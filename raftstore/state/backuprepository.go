@@ -21,12 +21,17 @@ const (
 	OperationStandby  = "standby"
 )
 
+// GenerationLevel is the feature level at which all managers know the generations in a repository.
+const GenerationLevel = 6
+
 // BackupRepository is a named restic repository.
 type BackupRepository struct {
 	swarm.Meta
 	Spec      volumespec.StoredRepository
 	Backups   BackupRecord `json:",omitzero"` // of the cluster's state
 	Retention Retention    `json:",omitzero"`
+	// Generation is the one with which the cluster has taken the repository over; see volumerpc.Generation.
+	Generation int64 `json:",omitempty" level:"6"`
 }
 
 // BackupRecord is the state of a backup schedule.
@@ -48,6 +53,8 @@ type BackupRecord struct {
 	// LargerID and LargerBytes are those of the backup after which the volume has lost most of its data.
 	LargerID    string `json:",omitempty"`
 	LargerBytes int64  `json:",omitempty"`
+	// ReplacedAt is when a later generation of the cluster has started in the repository. Only the record of the state has it.
+	ReplacedAt time.Time `json:",omitzero" level:"6"`
 }
 
 // Retention is the state of the removal of old backups.

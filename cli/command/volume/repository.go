@@ -24,6 +24,13 @@ func repositoryCommand(s *command.Shell) *command.Command {
 				Short: "Remove repositories from the cluster, and keep their backups",
 				Run:   s.ForEach((*client.Client).RemoveRepository),
 			},
+			{
+				Name: "take-over", Operands: "REPOSITORY", Min: 1, Max: 1,
+				Short: "Continue backups to a repository that a restored copy of the cluster uses",
+				Long: "After a rebuild, the old cluster no longer writes to its repository. Run this there to keep the old cluster.\n" +
+					"The copy stops its backups instead, and restores no longer choose them.",
+				Run: s.ForEach((*client.Client).TakeOverRepository),
+			},
 			updateRepository(s), verifyRepository(s),
 		},
 	}

@@ -125,6 +125,10 @@ func failedBackups(f facts) (found []condition) {
 		c.cause = backup.Message
 		c.variant = string(backup.Kind)
 		c.fix = "shoal volume repository ls"
+		if backup.Kind == volumespec.BackupReplaced {
+			c.summary = "backups have stopped, because a restored copy of this cluster uses " + backup.Object
+			c.fix = query.TakeOverCommand(backup.Repository)
+		}
 		if backup.Kind == volumespec.BackupDamaged { // which hides whether new ones succeed
 			c.key = "damaged/" + backup.Object
 			c.state = "backup damaged"

@@ -112,6 +112,7 @@ var phrases = []phrase{
 	{"POST /volume-repositories/*", "changed backup repository %s", state.KindBackupRepository, ""},
 	{"DELETE /volume-repositories/*", "removed backup repository %s", state.KindBackupRepository, ""},
 	{"POST /volume-repositories/*/backup", "started a backup of the cluster to repository %s", state.KindBackupRepository, ""},
+	{"POST /volume-repositories/*/take-over", "took over backup repository %s", state.KindBackupRepository, ""},
 	{"POST /volume-repositories/*/verify", "started to verify repository %s", state.KindBackupRepository, ""},
 
 	{"POST /join", "joined node %s", state.KindNode, ""},

@@ -152,7 +152,7 @@ func BackupProblems(v *state.View, now time.Time) (problems []volumespec.BackupP
 		add("repository "+r.Spec.Name, r.Spec.Name, kind, message)
 	}
 	for _, s := range BackupSubjects(v) {
-		if s.Volume != nil {
+		if s.Volume != nil && ReplacedAt(v, s.Policy.To).IsZero() { // the repository has that problem
 			kind, message := s.Problem(v, now)
 			add("volume "+s.Name, s.Policy.To, kind, message)
 		}
@@ -162,7 +162,10 @@ func BackupProblems(v *state.View, now time.Time) (problems []volumespec.BackupP
 
 func repositoryProblem(v *state.View, r *state.BackupRepository, now time.Time) (volumespec.BackupProblemKind, string) {
 	s, _ := ClusterBackups(r)
+	replacedAt := ReplacedAt(v, r.Spec.Name)
 	switch kind, message := s.Problem(v, now); {
+	case !replacedAt.IsZero():
+		return volumespec.BackupReplaced, ReplacedText(replacedAt) + "; to keep this one instead, take the repository over"
 	case v.Cluster().Rebuilding:
 		return volumespec.BackupOverdue, `backups are paused until "shoal volume restore-lost" has succeeded`
 	case kind != "":

@@ -57,6 +57,13 @@ func (a agent) Forget(ctx context.Context, r volumerpc.ForgetRequest) error {
 	})
 }
 
+func (a agent) StartGeneration(ctx context.Context, r volumerpc.GenerationRequest) error {
+	return a.call(ctx, "start-generation", func() error {
+		a.w.backups = append(a.w.backups, backupOf(r.Generation.Record(), 0))
+		return nil
+	})
+}
+
 func (a agent) StoreState(ctx context.Context, r volumerpc.StateRequest) (volumerpc.Result, error) {
 	out := volumerpc.Result{TakenAt: r.TakenAt}
 	err := a.call(ctx, "store-state", func() error {

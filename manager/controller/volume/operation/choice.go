@@ -16,11 +16,12 @@ import (
 )
 
 // namesakes returns the backups of a volume, or of all for "", whose ID has a prefix. In a
-// repository that clusters share, it prefers those of this cluster.
+// repository that clusters share, it prefers those of this cluster. Only an ID selects a diverged one.
 func namesakes(v *state.View, backups []volumespec.Backup, from, prefix string) []volumespec.Backup {
 	matches := slices.DeleteFunc(slices.Clone(backups), func(b volumespec.Backup) bool {
 		isOfAnother := from != "" && lookupName(b.Volume) != lookupName(from)
-		return isOfAnother || !strings.HasPrefix(b.ID, prefix)
+		isDiverged := prefix == "" && b.Diverged
+		return isOfAnother || isDiverged || !strings.HasPrefix(b.ID, prefix)
 	})
 	own := v.Cluster().ID
 	if prefix == "" && slices.ContainsFunc(matches, func(b volumespec.Backup) bool { return b.Cluster == own }) {
@@ -34,12 +35,16 @@ func namesakes(v *state.View, backups []volumespec.Backup, from, prefix string) 
 func selectBackup(v *state.View, backups []volumespec.Backup, from, prefix string) (none volumespec.Backup, _ error) {
 	matches := namesakes(v, backups, from, prefix)
 	damaged := slices.IndexFunc(backups, func(b volumespec.Backup) bool { return b.Unreadable && strings.HasPrefix(b.ID, prefix) })
+	diverged := lastOf(backups, func(b volumespec.Backup) bool { return b.Diverged && lookupName(b.Volume) == lookupName(from) })
 	switch {
 	case damaged >= 0:
 		return none, apierr.Conflict(`backup %s is unreadable, and may be the newest; choose another from "shoal volume backups" `+
 			`with --backup, and examine the repository with "restic check"`, backups[damaged].ID)
 	case len(matches) == 0 && prefix != "":
 		return none, apierr.NotFound("backup", prefix)
+	case len(matches) == 0 && diverged.ID != "":
+		return none, errdefs.ErrNotFound.WithMessage(fmt.Sprintf("only another generation of the cluster has backups of %s; choose one with %s",
+			from, describeChoice(diverged)))
 	case len(matches) == 0:
 		return none, errdefs.ErrNotFound.WithMessage(fmt.Sprintf("the repository has no backup of %s; it has backups of %q", from, volumesIn(backups)))
 	case len(matches) > 1 && prefix != "":

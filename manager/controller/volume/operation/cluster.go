@@ -82,6 +82,7 @@ type session struct {
 	op         *state.VolumeOperation
 	archiver   volumerpc.Archiver
 	repository volumerpc.Repository
+	history    volumerpc.History
 	entries    []volumerpc.Entry
 }
 
@@ -100,7 +101,9 @@ func (c *Controller) clusterStep(ctx context.Context, op *state.VolumeOperation)
 	err = c.onAnyNode(ctx, path.IsAbs(repository.URL), func(ctx context.Context, a volumerpc.Archiver) error {
 		catalog, err := a.Catalog(ctx, repository)
 		if err == nil {
-			r, err = run(session{c, op, a, repository, catalog.Entries}, ctx)
+			history := catalog.History()
+			entries := ownHistory(c.config.Store.View(), repository.URL, history).Entries(catalog)
+			r, err = run(session{c, op, a, repository, history, entries}, ctx)
 		}
 		return err
 	})
@@ -108,6 +111,10 @@ func (c *Controller) clusterStep(ctx context.Context, op *state.VolumeOperation)
 }
 
 func (s session) storeState(ctx context.Context) (r volumerpc.Result, _ error) {
+	generation, err := s.c.enterGeneration(ctx, s.repository, s.history)
+	if err != nil {
+		return r, err
+	}
 	v, now := s.c.config.Store.View(), time.Now().UTC()
 	data, _, err := raftstore.SealBackup(v, v.Cluster().BackupKey, now)
 	if err != nil {
@@ -117,7 +124,7 @@ func (s session) storeState(ctx context.Context) (r volumerpc.Result, _ error) {
 		return r, fmt.Errorf(`the state exceeds %s; use "shoal backup FILE"`, bytesText(volumerpc.MaxStateBytes))
 	}
 	return s.archiver.StoreState(ctx, volumerpc.StateRequest{
-		Repository: s.repository, Origin: originOf(v, s.op, 0), Data: data, TakenAt: now, Needs: keptImages(v),
+		Repository: s.repository, Origin: originOf(v, s.op, 0, generation), Data: data, TakenAt: now, Needs: keptImages(v),
 	})
 }
 

@@ -97,6 +97,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	wg.Go(func() { c.enterRepositories(ctx) })
 	return controller.Loop(ctx, c.config.Store, controller.Every(10*time.Millisecond), func(context.Context) (time.Time, error) {
 		c.mu.Lock()
 		defer c.mu.Unlock()

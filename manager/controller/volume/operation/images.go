@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -29,14 +30,14 @@ func keptImages(v *state.View) (ids []string) {
 // eachImage calls fn for all kept images, with their BackupID if they are stored, and counts the
 // successes. An image that is not found is an error only if a service uses it now.
 func (s session) eachImage(v *state.View, fn func(volumerpc.ArchiveRequest) error) (count int, failure error) {
-	origin, stored := volumerpc.Origin{Cluster: v.Cluster().ID}, map[string]string{}
+	stored := map[string]string{}
 	for _, e := range s.entries {
-		if e.Cluster == origin.Cluster {
+		if e.Cluster == v.Cluster().ID {
 			stored[e.Image] = e.ID
 		}
 	}
 	for _, image := range query.BuiltImages(v) {
-		err := fn(volumerpc.ArchiveRequest{Repository: s.repository, Origin: origin, Image: image.ID, BackupID: stored[image.ID]})
+		err := fn(volumerpc.ArchiveRequest{Repository: s.repository, Image: image.ID, BackupID: stored[image.ID]})
 		switch {
 		case err == nil:
 			count++
@@ -51,26 +52,43 @@ func (s session) eachImage(v *state.View, fn func(volumerpc.ArchiveRequest) erro
 }
 
 func (s session) storeImages(ctx context.Context) (r volumerpc.Result, _ error) {
+	generation, err := s.c.enterGeneration(ctx, s.repository, s.history)
+	if err != nil {
+		return r, err
+	}
 	count, err := s.eachImage(s.c.config.Store.View(), func(request volumerpc.ArchiveRequest) error {
-		if request.BackupID != "" {
+		// A returning host of version 1.2.0 may remove the copy of an earlier generation.
+		isOwnCopy := func(e volumerpc.Entry) bool {
+			return e.Image == request.Image && e.Cluster == generation.Cluster && e.Generation == generation.Number
+		}
+		if slices.ContainsFunc(s.entries, isOwnCopy) {
 			return nil
 		}
-		err := s.c.onAnyNode(ctx, true, func(ctx context.Context, a volumerpc.Archiver) error { return a.StoreImage(ctx, request) })
-		v := s.c.config.Store.View()
-		skipped := unaskedNodes(v)
-		if !errdefs.IsNotFound(err) || len(skipped) == 0 {
-			return err
-		}
-		if s.fetchImage(ctx, v, request.Image) {
-			err = s.archiver.StoreImage(ctx, request)
-		}
-		if errdefs.IsNotFound(err) {
-			return fmt.Errorf("%w; nodes that could not store it: %s", err, strings.Join(skipped, "; "))
+		request.Origin.Cluster = generation.Tag()
+		err := s.storeImage(ctx, request)
+		if errdefs.IsNotFound(err) && request.BackupID != "" {
+			return nil // the earlier copy is the only one
 		}
 		return err
 	})
 	r.Note = fmt.Sprintf("created backup %s of the cluster's state (built images: %d)", s.op.BackupID, count)
 	return r, err
+}
+
+func (s session) storeImage(ctx context.Context, request volumerpc.ArchiveRequest) error {
+	err := s.c.onAnyNode(ctx, true, func(ctx context.Context, a volumerpc.Archiver) error { return a.StoreImage(ctx, request) })
+	v := s.c.config.Store.View()
+	skipped := unaskedNodes(v)
+	if !errdefs.IsNotFound(err) || len(skipped) == 0 {
+		return err
+	}
+	if s.fetchImage(ctx, v, request.Image) {
+		err = s.archiver.StoreImage(ctx, request)
+	}
+	if errdefs.IsNotFound(err) {
+		return fmt.Errorf("%w; nodes that could not store it: %s", err, strings.Join(skipped, "; "))
+	}
+	return err
 }
 
 // fetchImage reports whether the session's node has got the image of a service from a node that cannot store it.

@@ -100,7 +100,7 @@ func annotate(v *state.View, backups []volumespec.Backup) {
 		b := &backups[i]
 		b.Check = cmp.Or(query.Deref(v.KnownBackup(b.ID)).Backup.Check, recorded[b.ID])
 		sizes[setOf(*b)]++
-		if b.Volume != volumespec.ClusterState && !b.Unreadable {
+		if b.Volume != volumespec.ClusterState && !b.Unreadable && !b.Diverged {
 			key := b.Cluster + "/" + lookupName(b.Volume)
 			byName[key] = append(byName[key], b)
 		}

@@ -33,8 +33,8 @@ func subjectOf(v *state.View, op *state.VolumeOperation, index int) (s query.Bac
 }
 
 // originOf gives a volume that the schedule only takes along the series of the first part.
-func originOf(v *state.View, op *state.VolumeOperation, index int) volumerpc.Origin {
-	origin := volumerpc.Origin{Cluster: v.Cluster().ID}
+func originOf(v *state.View, op *state.VolumeOperation, index int, g volumerpc.Generation) volumerpc.Origin {
+	origin := volumerpc.Origin{Cluster: g.Tag()}
 	s, isOwn := subjectOf(v, op, index)
 	if !isOwn {
 		s, _ = subjectOf(v, op, 0)

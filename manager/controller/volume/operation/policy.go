@@ -73,7 +73,9 @@ func touchedVolumes(v *state.View, events []state.Event, dirty map[string]bool) 
 		case *state.VolumeOperation:
 			markParts(o, dirty)
 		case *state.BackupRepository:
-			if old, _ := e.Old.(*state.BackupRepository); old == nil || e.New == nil || old.Spec.URL != o.Spec.URL {
+			old, _ := e.Old.(*state.BackupRepository)
+			isAddedOrRemoved := old == nil || e.New == nil
+			if isAddedOrRemoved || old.Spec.URL != o.Spec.URL || old.Generation != o.Generation {
 				markVolumes(v.PersistentVolumes(""), dirty)
 			}
 		case *state.Cluster:

@@ -28,6 +28,7 @@ func PlanRebuild(v *state.View) []state.Change {
 	changes := []state.Change{state.Put(&cluster)}
 	for r := range v.BackupRepositories() {
 		next := *r
+		next.Generation = 0
 		next.Backups, next.Retention = restarted(r.Backups), state.Retention{}
 		changes = append(changes, state.Put(&next))
 		for _, op := range clusterOperations(v, r.Spec.Name) {
@@ -134,7 +135,7 @@ func unknownVolumes(v *state.View, listings []Listing, stateAt time.Time) (warni
 	for _, l := range listings {
 		for _, b := range l.backups {
 			name := lookupName(b.Volume)
-			if v.Cluster().Rebuilding && b.Cluster == v.Cluster().ID && b.TakenAt.After(stateAt) && !known[name] {
+			if v.Cluster().Rebuilding && isOwnBackup(v, b) && b.TakenAt.After(stateAt) && !known[name] {
 				known[name] = true
 				warnings += fmt.Sprintf(`; warning: volume %s is newer than the restored state, `+
 					`run "shoal volume restore %[1]s --repo %s" before you deploy its stack`, name, l.repository.Name)
@@ -148,7 +149,7 @@ func unknownVolumes(v *state.View, listings []Listing, stateAt time.Time) (warni
 func newestState(v *state.View, listings []Listing) (found *volumespec.Repository, newest time.Time) {
 	for _, l := range listings {
 		for _, b := range l.backups {
-			if b.Volume == volumespec.ClusterState && b.Cluster == v.Cluster().ID && b.TakenAt.After(newest) {
+			if b.Volume == volumespec.ClusterState && isOwnBackup(v, b) && b.TakenAt.After(newest) {
 				found, newest = &l.repository, b.TakenAt
 			}
 		}

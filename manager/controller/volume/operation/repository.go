@@ -92,6 +92,7 @@ func (c *Controller) listBackups(ctx context.Context, pl *Planner, l volumespec.
 	if failure != nil {
 		return nil, "", fmt.Errorf("node %s cannot read the repository: %w", query.HostnameOf(pl.v, n.ID), failure)
 	}
+	backups = ownHistory(pl.v, repository.URL, volumerpc.ReadHistory(backups)).Backups(backups)
 	slices.SortStableFunc(backups, func(a, b volumespec.Backup) int { return a.TakenAt.Compare(b.TakenAt) })
 	annotate(pl.v, backups)
 	return backups, n.ID, nil

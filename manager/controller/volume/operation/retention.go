@@ -29,6 +29,9 @@ func (s session) forget(ctx context.Context) (r volumerpc.Result, _ error) {
 	if stored == nil {
 		return r, errSuperseded
 	}
+	if err := s.c.checkGeneration(ctx, s.repository.URL, s.history); err != nil {
+		return r, err
+	}
 	ids := unwantedBackups(v, stored.Spec.Name, s.entries)
 	r.Note = fmt.Sprintf("removed %d backups from %s", len(ids), stored.Spec.Name)
 	isUrgent := stored.Retention.Urgent
@@ -61,10 +64,10 @@ func (s session) dropKnown(ctx context.Context, forgotten []string) error {
 }
 
 // unwantedBackups returns the IDs that the current schedules do not keep, and those of the images
-// that no remaining state uses. Backups of other clusters and of earlier volumes stay.
+// that no remaining state uses. Backups of other clusters, diverged ones and those of earlier volumes stay.
 func unwantedBackups(v *state.View, repository string, entries []volumerpc.Entry) (ids []string) {
 	own := slices.DeleteFunc(slices.Clone(entries), func(e volumerpc.Entry) bool { return e.Cluster != v.Cluster().ID })
-	ids = expiredSets(v, repository, own)
+	ids = expiredSets(v, repository, slices.DeleteFunc(slices.Clone(own), func(e volumerpc.Entry) bool { return e.Diverged }))
 	needed := keptImages(v)
 	for _, e := range own {
 		if !slices.Contains(ids, e.ID) {

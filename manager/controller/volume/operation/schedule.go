@@ -74,6 +74,9 @@ func (pl *Planner) applyRepository(name string) (due time.Time, refused *state.V
 	if len(pl.changes) > 0 || r.Retention.DueAt.IsZero() || backupsPaused(pl.v) || len(operationsAt(pl.v, r.Spec.URL)) > 0 {
 		return due, refused
 	}
+	if !query.ReplacedAt(pl.v, name).IsZero() {
+		return due, nil
+	}
 	if retry := r.Retention.FailedAt.Add(maxRetryPause); retry.After(pl.now) {
 		return controller.Earlier(due, retry), nil
 	}
@@ -87,7 +90,7 @@ func (pl *Planner) applyBackups(s query.BackupSubject) (due time.Time, refused *
 		pl.putRecord(s, record)
 		return due, nil
 	}
-	if s.Record.DueAt.IsZero() {
+	if s.Record.DueAt.IsZero() || !query.ReplacedAt(pl.v, s.Policy.To).IsZero() {
 		return due, nil
 	}
 	for _, kind := range []string{typeVerify, typeBackup} {

@@ -33,21 +33,28 @@ func (c *Controller) upload(ctx context.Context, op *state.VolumeOperation, r vo
 	defer release()
 
 	index, done := nextUpload(op)
-	request, err := backupRequest(c.config.Store.View(), op, index, r)
+	agent, report := c.config.Agent(op.Parts[index].Snapshot.NodeID), c.report(op, done)
+	listed, err := agent.ListBackups(ctx, r)
+	initialized := errdefs.IsNotFound(err)
+	v := c.config.Store.View()
+	generation := volumerpc.Generation{Cluster: v.Cluster().ID} // a new repository gets its record with the next backup
+	switch {
+	case err == nil:
+		generation, err = c.enterGeneration(ctx, r, volumerpc.ReadHistory(listed))
+		release()
+	case !initialized:
+	case (storedAt(v, r.URL) != nil || hadBackups(v, r.URL)) && !op.Repository.Init:
+		err = missingRepository(r.URL)
+	default:
+		err = nil
+	}
 	if err != nil {
 		return volumerpc.Result{}, err
 	}
-	agent, report := c.config.Agent(request.From.NodeID), c.report(op, done)
-	_, err = agent.ListBackups(ctx, r)
-	switch v := c.config.Store.View(); {
-	case err == nil:
-		release()
-	case !errdefs.IsNotFound(err):
+	request, err := backupRequest(v, op, index, r, generation)
+	if err != nil {
 		return volumerpc.Result{}, err
-	case (storedAt(v, r.URL) != nil || hadBackups(v, r.URL)) && !op.Repository.Init:
-		return volumerpc.Result{}, missingRepository(r.URL)
 	}
-	initialized := err != nil
 	result, err := agent.Backup(ctx, request, func(p volumespec.Progress) {
 		release()
 		report(p)
@@ -73,7 +80,7 @@ func nextUpload(op *state.VolumeOperation) (index int, done int64) {
 	return index, done
 }
 
-func backupRequest(v *state.View, op *state.VolumeOperation, index int, r volumerpc.Repository) (volumerpc.BackupRequest, error) {
+func backupRequest(v *state.View, op *state.VolumeOperation, index int, r volumerpc.Repository, g volumerpc.Generation) (volumerpc.BackupRequest, error) {
 	part := op.Parts[index]
 	p := v.PersistentVolume(part.VolumeID)
 	if p == nil {
@@ -81,7 +88,7 @@ func backupRequest(v *state.View, op *state.VolumeOperation, index int, r volume
 	}
 	return volumerpc.BackupRequest{
 		From: part.Snapshot, Repository: r, Volume: backupName(v, p), TakenAt: op.TakenAt, Init: op.Repository.Init,
-		Origin: originOf(v, op, index), SetSize: len(op.Parts), DataID: part.DataID,
+		Origin: originOf(v, op, index, g), SetSize: len(op.Parts), DataID: part.DataID,
 	}, nil
 }
 
