@@ -11,6 +11,7 @@ type Level string
 // The levels.
 const (
 	OK   Level = "ok"
+	Info Level = "info" // works as it was set up, but something is left to do
 	Warn Level = "warn" // works, but not for everyone or not for ever
 	Bad  Level = "bad"  // does not work
 )

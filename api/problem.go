@@ -26,6 +26,9 @@ type Problem struct {
 	StartedAt time.Time `json:"startedAt"`
 }
 
+// IsFault is false for a problem that only informs: everything works as it was set up.
+func (p Problem) IsFault() bool { return p.Severity != notify.Info }
+
 // ProblemObject is what has a problem.
 type ProblemObject struct {
 	Type ObjectType `json:"type"`

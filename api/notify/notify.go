@@ -47,6 +47,7 @@ const (
 	VolumeSplit       Kind = "volume.split"
 	AccessUnconfirmed Kind = "access.unconfirmed"
 	QuotaExceeded     Kind = "quota.exceeded"
+	BackupMissing     Kind = "backup.missing"
 	RegistryFailing   Kind = "registry.failing"
 	ImageFailing      Kind = "image.failing"
 	ImageAvailable    Kind = "image.available"
@@ -60,6 +61,7 @@ type Severity string
 const (
 	Critical Severity = "critical" // something does not work, or data is lost
 	Warning  Severity = "warning"  // it can wait for working hours
+	Info     Severity = "info"     // it is listed, but sends no message and changes no exit code
 )
 
 // Status says whether a problem lasts.

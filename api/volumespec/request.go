@@ -78,4 +78,9 @@ type ListBackups struct {
 // Settings are the cluster's defaults for volumes.
 type Settings struct {
 	OnNodeLoss string
+	// AcceptNoBackup names the stacks whose data may have no backup without being a problem. It ends no backups.
+	AcceptNoBackup []string `json:",omitempty"`
 }
+
+// AllStacks in Settings.AcceptNoBackup stands for the whole cluster.
+const AllStacks = "*"

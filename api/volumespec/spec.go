@@ -2,7 +2,10 @@
 // them, as managers store them and /shoal/v1 serves them. Sizes are in bytes.
 package volumespec
 
-import "time"
+import (
+	"strconv"
+	"time"
+)
 
 // Storage is a driver with its parameters.
 type Storage struct {
@@ -92,6 +95,12 @@ const (
 // LabelBackup with the value "false", on a claim or a mount, keeps a volume out of all backups but those of its own
 // policy. On a container, it applies to its anonymous volumes and host directories.
 const LabelBackup = "shoal.volume.backup"
+
+// TurnsBackupsOff reports whether labels have LabelBackup with a false value.
+func TurnsBackupsOff(labels map[string]string) bool {
+	isOn, err := strconv.ParseBool(labels[LabelBackup])
+	return err == nil && !isOn
+}
 
 // LabelSnapshot with the value "false", on a claim, a mount or a container, turns off the snapshots before changes.
 const LabelSnapshot = "shoal.volume.deploy-snapshot"

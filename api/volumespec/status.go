@@ -96,6 +96,9 @@ type Backup struct {
 	DataID     string `json:",omitempty"`
 	ScheduleID string `json:",omitempty"`
 
+	// Live means that no snapshot was possible, so its files may be from different instants.
+	Live bool `json:",omitempty" level:"6"`
+
 	Check BackupCheck `json:",omitempty"`
 	// Incomplete means that the repository lacks another backup of its set.
 	Incomplete bool `json:",omitempty"`
@@ -110,6 +113,9 @@ type Backup struct {
 // Status returns what is known of the backup, in words.
 func (b Backup) Status() string {
 	status := b.Check.Text()
+	if b.Live {
+		status += ", copied live"
+	}
 	if b.Incomplete {
 		status += ", incomplete set"
 	}

@@ -17,7 +17,7 @@ func WriteFindings(out io.Writer, found []api.Finding) error {
 	tw := table(out)
 	fmt.Fprintln(tw, "CHECK\tLEVEL\tDETAIL")
 	var remedies []string
-	for _, level := range []api.Level{api.Bad, api.Warn, api.OK} {
+	for _, level := range []api.Level{api.Bad, api.Warn, api.Info, api.OK} {
 		for _, f := range found {
 			if f.Level != level {
 				continue

@@ -242,6 +242,8 @@ type BackupRequest struct {
 	// SetSize and DataID are those of volumespec.Backup.
 	SetSize int    `json:",omitempty"`
 	DataID  string `json:",omitempty"`
+	// Live means that From is the volume itself, and may be in use. The files of a database are then refused.
+	Live bool `json:",omitempty"`
 }
 
 // RestoreRequest fills To, an inactive location, from a backup.
@@ -250,6 +252,6 @@ type RestoreRequest struct {
 	Repository Repository
 	BackupID   string
 
-	// Verify also reads the restored files. A fault of the backup is then ErrDataLoss.
+	// Verify also reads the restored files. A fault of the backup is then ErrDataLoss. If To has no ID, they are only read.
 	Verify bool `json:",omitempty"`
 }

@@ -46,9 +46,9 @@ func (l problemList) ofStack(name string) problemList {
 	return l.matching(func(p api.Problem) bool { return p.Stack == name })
 }
 
-// Worst returns the most serious problem, or nil.
+// Worst returns the most serious fault, or nil.
 func (l problemList) Worst() *api.Problem {
-	if len(l.Items) == 0 {
+	if len(l.Items) == 0 || !l.Items[0].IsFault() {
 		return nil
 	}
 	return &l.Items[0]

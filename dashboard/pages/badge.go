@@ -37,6 +37,9 @@ func problemBadge(p api.Problem) badge {
 	if p.Severity == notify.Critical {
 		return badge{p.State, bad}
 	}
+	if !p.IsFault() {
+		return badge{p.State, neutral}
+	}
 	return badge{p.State, warning}
 }
 

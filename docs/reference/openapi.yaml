@@ -5988,6 +5988,8 @@ components:
           type: string
         Incomplete:
           type: boolean
+        Live:
+          type: boolean
         ScheduleID:
           type: string
         Scheduled:
@@ -6673,6 +6675,11 @@ components:
       type: object
     volumespec.Settings:
       properties:
+        AcceptNoBackup:
+          items:
+            type: string
+          nullable: true
+          type: array
         OnNodeLoss:
           type: string
       type: object

@@ -158,7 +158,7 @@ func (j *journey) problems(t *testing.T) (problems []api.Problem) {
 	if err := json.NewDecoder(strings.NewReader(output)).Decode(&problems); err != nil {
 		t.Fatalf("shoal problems: %v\n%s", err, output)
 	}
-	return problems
+	return onlyFaults(problems)
 }
 
 // judge runs a command in the shop's directory, and applies the observer's verdicts to it.

@@ -148,11 +148,18 @@ func (s *shop) wantQuiet(t *testing.T) {
 	}
 }
 
-// listProblems also checks the exit code.
+// onlyFaults drops the problems that only inform, as of data without a backup.
+func onlyFaults(problems []api.Problem) []api.Problem {
+	return slices.DeleteFunc(problems, func(p api.Problem) bool { return !p.IsFault() })
+}
+
+// listProblems returns the faults, and also checks the exit code.
 func listProblems(t *testing.T, via *lab.Host) (problems []api.Problem) {
 	t.Helper()
 	out, err := via.Shoal(t.Context(), "problems", "-o", "json")
-	if errJSON := json.NewDecoder(strings.NewReader(out)).Decode(&problems); errJSON != nil || (err != nil) != (len(problems) > 0) {
+	errJSON := json.NewDecoder(strings.NewReader(out)).Decode(&problems)
+	problems = onlyFaults(problems)
+	if errJSON != nil || (err != nil) != (len(problems) > 0) {
 		t.Fatalf("shoal problems: %v, %v:\n%s", err, errJSON, out)
 	}
 	return problems

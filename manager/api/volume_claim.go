@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -92,7 +93,11 @@ func volumeSettings(v *state.View, _ *http.Request) (volumespec.Settings, error)
 	if v.Cluster() == nil {
 		return volumespec.Settings{}, apierr.NoCluster()
 	}
-	return volumespec.Settings{OnNodeLoss: cmp.Or(v.Cluster().OnNodeLoss, volumespec.Wait)}, nil
+	isHidden := func(stack string) bool { return v != v.Whole() && stack != volumespec.AllStacks && !v.HasStack(stack) }
+	return volumespec.Settings{
+		OnNodeLoss:     cmp.Or(v.Cluster().OnNodeLoss, volumespec.Wait),
+		AcceptNoBackup: slices.DeleteFunc(slices.Clone(v.Cluster().AcceptNoBackup), isHidden),
+	}, nil
 }
 
 func setVolumeSettings(v *state.View, _ *http.Request, in volumespec.Settings) ([]state.Change, error) {

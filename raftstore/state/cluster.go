@@ -66,6 +66,8 @@ type Cluster struct {
 	CapabilitiesSince time.Time `json:",omitzero"`
 	// OnNodeLoss is the default for volumes; "": volumespec.Wait.
 	OnNodeLoss string `json:",omitempty"`
+	// AcceptNoBackup is that of volumespec.Settings.
+	AcceptNoBackup []string `json:",omitempty" level:"6"`
 	// Routing applies to all routes.
 	Routing ingress.Settings `json:",omitzero"`
 	// Maintenance is sorted by host. It is not part of a service, so that no deploy ends it.

@@ -55,6 +55,8 @@ type VolumeOperation struct {
 	DrillServiceID string `json:",omitempty"`
 	// Change is set if tasks wait for this snapshot, or for this restore of one.
 	Change *DataChange `json:",omitempty" level:"6"`
+	// Live means that a backup reads its volumes while they are in use, because no snapshot was possible.
+	Live bool `json:",omitempty" level:"6"`
 	// RepositoryFull means that a backup failed for lack of space there.
 	RepositoryFull bool `json:",omitempty"`
 

@@ -47,14 +47,9 @@ func (a *Agent) Backup(ctx context.Context, r volumerpc.BackupRequest, report vo
 	}
 	u := upload{
 		repo: repo, dir: from.data, volume: r.Volume, tags: requestTags(r), isScheduled: r.Origin.Series != "",
-		taken: cmp.Or(r.TakenAt, time.Now()).UTC(),
+		taken: cmp.Or(r.TakenAt, time.Now()).UTC(), isLive: r.Live,
 	}
-	offered, err := a.offer(ctx, from, true, nil)
-	if err != nil {
-		return volumerpc.Result{}, err
-	}
-	u.size = offered.usage
-	if err := u.survey(ctx); err != nil {
+	if err := a.examineUpload(ctx, &u, from); err != nil {
 		return volumerpc.Result{}, err
 	}
 	list, err := a.prepareRepository(ctx, repo, r.Init)
@@ -70,6 +65,20 @@ func (a *Agent) Backup(ctx context.Context, r volumerpc.BackupRequest, report vo
 	result.TakenAt = u.taken
 	result.Note = strings.Trim(result.Note+"; "+u.warnings(list), "; ")
 	return result, nil
+}
+
+// examineUpload measures the data, and refuses what would not give a sound backup.
+func (a *Agent) examineUpload(ctx context.Context, u *upload, from source) (err error) {
+	if u.isLive {
+		u.size, err = surveyLive(ctx, u.dir)
+		return err
+	}
+	offered, err := a.offer(ctx, from, true, nil)
+	if err != nil {
+		return err
+	}
+	u.size = offered.usage
+	return u.survey(ctx)
 }
 
 // resolve follows the symbolic links in the part of an absolute path that exists.
@@ -94,6 +103,7 @@ type upload struct {
 	filled int64 // holes that a restore fills
 
 	isScheduled bool
+	isLive      bool // containers may change dir meanwhile
 }
 
 // fileCount counts regular files, once for each name.
@@ -142,6 +152,9 @@ func (u *upload) run(ctx context.Context, list []stored, sourceID string, report
 	if isLarge && u.isScheduled {
 		return volumerpc.Result{BackupID: id[:min(shortID, len(id))], Check: volumespec.CheckUploaded}, nil
 	}
+	if u.isLive {
+		return u.repo.judge(ctx, id, u.repo.readAll(ctx, id, nil))
+	}
 	if isLarge || !u.hasRoom() {
 		return u.repo.judge(ctx, id, u.stream(ctx, id))
 	}
@@ -153,6 +166,9 @@ func requestTags(r volumerpc.BackupRequest) []string {
 	tags := originTags(r.Origin)
 	if r.SetSize > 1 {
 		tags = append(tags, fmt.Sprint("set-size=", r.SetSize))
+	}
+	if r.Live {
+		tags = append(tags, "live=true")
 	}
 	if r.DataID != "" {
 		tags = append(tags, "data="+r.DataID)
@@ -175,7 +191,12 @@ func (u *upload) store(ctx context.Context, tags []string, progress func(int64))
 		return "", err
 	}
 	defer cleanup()
-	if err = u.repo.classify(c.run()); err == nil && id == "" {
+	if u.isLive {
+		err = runLive(c)
+	} else {
+		err = c.run()
+	}
+	if err = u.repo.classify(err); err == nil && id == "" {
 		err = apierr.Failed("restic backup reported no snapshot")
 	}
 	return id, err

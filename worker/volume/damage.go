@@ -29,7 +29,7 @@ var missingPack = regexp.MustCompile(`/data/[0-9a-f]{2}/[0-9a-f]{64}: no such fi
 
 // showsDamage reads the messages of restic, which has no exit code for damage.
 func (r repository) showsDamage(err error) bool {
-	isCorrupt := mentions(err, "ciphertext verification failed", "invalid data returned", "wrong data returned", "unexpected content")
+	isCorrupt := mentions(err, "ciphertext verification failed", "invalid data returned", "wrong data returned", "unexpected content", "nonce is invalid")
 	isNotIndexed := mentions(err, "not found in repository", "not found in index")
 	// From a server, short data may be a connection that broke.
 	isTruncated := mentions(err, "file is too short") || filepath.IsAbs(r.URL) && mentions(err, "EOF")

@@ -2,9 +2,11 @@ package volume
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
 	"sync"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/go-units"
 	"golang.org/x/sys/unix"
 
@@ -62,8 +64,8 @@ func (h *headroom) admit(ctx context.Context, dir string, growth, temporary int6
 	kept += h.reserved(ctx, device, (s.Free-growth-kept)/2)
 	if growth+kept > s.Free {
 		size := func(n int64) string { return units.BytesSize(float64(n)) }
-		return apierr.Precondition("not enough space in %s: %s needed, %s free, and %s must stay free for live volumes; "+
-			`free some space, for example with "shoal volume snapshot rm"`, dir, size(growth), size(s.Free), size(kept))
+		return errdefs.ErrResourceExhausted.WithMessage(fmt.Sprintf("not enough space in %s: %s needed, %s free, and %s must stay free for live volumes; "+
+			`free some space, for example with "shoal volume snapshot rm"`, dir, size(growth), size(s.Free), size(kept)))
 	}
 	return h.agent.promises.add(h, promise{device, growth}, s.Free-kept)
 }

@@ -34,14 +34,14 @@ func TestDockerCopiesLeaveHeadroom(t *testing.T) {
 	n.ok(take(n.location(s), room))
 
 	const full = "and 10MiB must stay free"
-	n.fails(take(n.location(s), room), errdefs.IsFailedPrecondition, full)
+	n.fails(take(n.location(s), room), errdefs.IsResourceExhausted, full)
 	_, err := n.Copy(n.ctx, volumerpc.CopyRequest{From: from, To: n.location(s), Final: true, Headroom: &room}, nil)
-	n.fails(err, errdefs.IsFailedPrecondition, full)
+	n.fails(err, errdefs.IsResourceExhausted, full)
 
 	// A request without reservations.
 	n.ok(take(n.location(s), volumerpc.Headroom{}))
 	n.ok(take(n.location(s), volumerpc.Headroom{}))
-	n.fails(take(n.location(s), volumerpc.Headroom{}), errdefs.IsFailedPrecondition, "and 4MiB must stay free")
+	n.fails(take(n.location(s), volumerpc.Headroom{}), errdefs.IsResourceExhausted, "and 4MiB must stay free")
 	n.ok(take(first, room)) // a refresh that does not grow
 }
 

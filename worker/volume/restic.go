@@ -232,6 +232,7 @@ func (s stored) backup() volumespec.Backup {
 	b.Cluster, b.Scheduled = s.tag("cluster"), s.tag("series") != ""
 	b.SetSize = int(s.size("set-size"))
 	b.DataID = s.tag("data")
+	b.Live = s.tag("live") != ""
 	b.ScheduleID = s.tag("series")
 	b.Bytes, b.Allocated = s.size("bytes"), new(s.size("allocated"))
 	if exact, err := time.Parse(time.RFC3339Nano, s.tag("taken")); err == nil {

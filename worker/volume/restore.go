@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,6 +37,11 @@ func (a *Agent) RestoreBackup(ctx context.Context, r volumerpc.RestoreRequest, r
 		return volumerpc.Result{}, apierr.Precondition(`backup %s is unreadable; examine the repository with "restic check"`, r.BackupID)
 	}
 	b := list[0].backup()
+	result := volumerpc.Result{Bytes: []int64{b.Bytes}, TakenAt: b.TakenAt, BackupID: b.ID}
+	if r.Verify && r.To.ID == "" {
+		progress := pass{source: sourceScan{usage: usage{Apparent: b.Bytes}}, report: report}
+		return result, repo.asDataLoss(ctx, repo.readAll(ctx, list[0].ID, progress.reportBytes))
+	}
 	err = a.fill(ctx, r.To, func(ctx context.Context, to place) error {
 		if done, _ := os.ReadFile(to.file(restoredFile)); string(done) == list[0].ID { // missing: not restored yet
 			return nil
@@ -47,7 +53,23 @@ func (a *Agent) RestoreBackup(ctx context.Context, r volumerpc.RestoreRequest, r
 		err := repo.restore(ctx, list[0].ID, pass{to: to, source: sourceScan{usage: size}, report: report}, r.Verify)
 		return errors.Join(err, os.RemoveAll(to.partial()))
 	})
-	return volumerpc.Result{Bytes: []int64{b.Bytes}, TakenAt: b.TakenAt, BackupID: b.ID}, err
+	return result, err
+}
+
+// readAll downloads every file of a backup without storing it. progress may be nil.
+func (r repository) readAll(ctx context.Context, id string, progress func(int64)) error {
+	// restic dump ends without an error at an unreadable directory.
+	if err := r.run(ctx, io.Discard, "ls", "--no-lock", id); err != nil {
+		return err
+	}
+	var done int64
+	return r.eachFile(ctx, id, true, func(_ string, size int64, content io.Reader) error {
+		_, err := io.Copy(io.Discard, content)
+		if done += size; progress != nil {
+			progress(done)
+		}
+		return err
+	})
 }
 
 func (r repository) restore(ctx context.Context, id string, t pass, verify bool) error {

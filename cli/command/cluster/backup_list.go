@@ -30,6 +30,8 @@ type backupStatus struct {
 	Problem    string    `json:",omitempty"`
 	// Pending says what the first scheduled backup waits for, until it exists.
 	Pending string `json:",omitempty"`
+	// Off means that a user has turned its backups off, and Live that the last one was not made from a snapshot.
+	Off, Live bool `json:",omitempty"`
 }
 
 // backupRow is a line of `shoal backup ls`.
@@ -59,7 +61,7 @@ func listBackupsCommand(s *command.Shell) *command.Command {
 				return err
 			}
 			if facts.isAdmin && len(facts.repositories) == 0 {
-				fmt.Fprintln(s.Err, "No repository is stored, so nothing is scheduled; see 'shoal volume repository create --help'.")
+				fmt.Fprintln(s.Err, "No repository is stored, so nothing is scheduled; run 'shoal backup setup URL'.")
 			}
 			return nil
 		}),
@@ -69,7 +71,6 @@ func listBackupsCommand(s *command.Shell) *command.Command {
 // backupFacts is what the caller may read about backups.
 type backupFacts struct {
 	volumes  []volumespec.Volume
-	claims   []volumespec.ClaimStatus
 	problems []api.Problem
 	// isAdmin means that the caller may read the repositories, which have the backups of the cluster's state.
 	isAdmin      bool
@@ -78,9 +79,6 @@ type backupFacts struct {
 
 func readBackupFacts(ctx context.Context, c *client.Client) (f backupFacts, err error) {
 	if f.volumes, err = c.ListVolumes(ctx, false); err != nil {
-		return f, err
-	}
-	if f.claims, err = c.ListClaims(ctx); err != nil {
 		return f, err
 	}
 	f.problems, err = c.Problems(ctx)
@@ -118,27 +116,21 @@ func (f backupFacts) stateBackups() (all []backupStatus) {
 }
 
 func (f backupFacts) volumeBackups() []backupStatus {
-	repositoryOf := map[string]string{}
-	for _, c := range f.claims {
-		if c.Backup != nil {
-			repositoryOf[c.Name] = c.Backup.To
-		}
-	}
 	all := []backupStatus{}
 	for _, v := range f.volumes {
 		var b backupStatus
 		if v.Backups != nil {
 			b = scheduledBackups(*v.Backups)
 			b.Pending = pendingBackup(v)
+			b.Live = v.Backups.Last.Live
 		}
 		b.Volume = v.Ref
 		if v.BackupAt.After(b.TakenAt) {
 			b.TakenAt = v.BackupAt
 		}
-		if v.Claimed {
-			b.Repository = repositoryOf[v.Name]
-			b.Problem = f.volumeProblem(v)
-		}
+		b.Repository = v.BackupTo
+		b.Off = v.BackupOff
+		b.Problem = f.volumeProblem(v)
 		all = append(all, b)
 	}
 	slices.SortFunc(all, func(a, b backupStatus) int { return natural.Compare(a.Volume, b.Volume) })
@@ -197,7 +189,13 @@ func backupRows(all []backupStatus, now time.Time) (rows []backupRow) {
 	for _, b := range all {
 		row := backupRow{Name: cmp.Or(b.Volume, "(cluster state)"), Repository: b.Repository, Backup: age(b.TakenAt), Verified: age(b.VerifiedAt)}
 		row.Message = cmp.Or(b.Problem, b.Pending)
-		if row.Message == "" && b.DueAt.IsZero() {
+		switch {
+		case row.Message != "":
+		case b.Live:
+			row.Message = "copied live, without a snapshot"
+		case b.Off:
+			row.Message = "turned off"
+		case b.DueAt.IsZero():
 			row.Message = "not scheduled"
 		}
 		rows = append(rows, row)

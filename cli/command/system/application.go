@@ -33,6 +33,8 @@ type application struct {
 	Ports    []string      `json:",omitempty"`
 	Problems []api.Problem `json:",omitempty"`
 
+	// services are the names of its services.
+	services []string
 	// running and desired count its tasks, without those of jobs.
 	running, desired uint64
 	// releaseFailure says why the latest revision of its release has failed.
@@ -135,6 +137,7 @@ func (x index) addServices(services []api.Service) (standalone []*application) {
 			standalone = append(standalone, a)
 		}
 		x.byService[row.Name] = a
+		a.services = append(a.services, row.Name)
 		if row.Ports != "" {
 			a.Ports = append(a.Ports, strings.Split(row.Ports, ", ")...)
 		}
@@ -221,7 +224,7 @@ func (a *application) addObservedState() {
 		parts = append(parts, fmt.Sprintf("%d of %d tasks running", a.running, a.desired))
 	}
 	isNews := func(p api.Problem) bool {
-		return p.Kind != notify.DeployFailed || a.State == string(stackspec.Deployed)
+		return p.IsFault() && (p.Kind != notify.DeployFailed || a.State == string(stackspec.Deployed))
 	}
 	if i := slices.IndexFunc(a.Problems, isNews); i >= 0 { // the most serious comes first
 		parts = append(parts, a.Problems[i].State)

@@ -22,6 +22,8 @@ type status struct {
 	api.Why
 	// Application is set if the name is that of an application.
 	Application *application `json:",omitempty"`
+	// Backups is set if that application has volumes.
+	Backups *applicationBackups `json:",omitempty"`
 }
 
 // Explain prints the state of an application, or of anything else that `shoal why` knows.
@@ -39,7 +41,10 @@ func Explain(ctx context.Context, s *command.Shell, c *client.Client, name strin
 	title, explanation, _ := strings.Cut(text.String(), "\n")
 	fmt.Fprintln(s.Out, title)
 	if a := found.Application; a != nil {
-		for _, fact := range [][2]string{{"URL:", strings.Join(a.addresses(), ", ")}, {"Version:", a.Version}, {"Source:", a.Source}} {
+		facts := [][2]string{
+			{"URL:", strings.Join(a.addresses(), ", ")}, {"Version:", a.Version}, {"Source:", a.Source}, {"Backup:", found.Backups.text(time.Now())},
+		}
+		for _, fact := range facts {
 			if fact[1] != "" {
 				fmt.Fprintf(s.Out, "%-11s%s\n", fact[0], plain.Line(fact[1], 0))
 			}
@@ -73,7 +78,11 @@ func statusOf(ctx context.Context, s *command.Shell, c *client.Client, name stri
 	case why.Name != name: // a Git source or a release without services
 		why = all[i].explainEmpty()
 	}
-	return status{Why: all[i].amend(why), Application: all[i]}, nil
+	volumes, err := c.ListVolumes(ctx, false)
+	if err != nil && !errdefs.IsPermissionDenied(err) {
+		s.Warn([]string{"cannot read the volumes: " + err.Error()})
+	}
+	return status{Why: all[i].amend(why), Application: all[i], Backups: all[i].backups(volumes)}, nil
 }
 
 // explainEmpty explains an application that has no services.
@@ -100,6 +109,9 @@ func (a *application) amend(why api.Why) api.Why {
 	}
 	hasFix := len(why.Fixes) > 0
 	for _, problem := range a.Problems {
+		if !problem.IsFault() {
+			continue
+		}
 		isCauseKnown := problem.Cause != "" && mentions(append([]string{why.Cause}, why.Evidence...), problem.Cause)
 		switch {
 		case mentions(why.Evidence, problem.Summary):

@@ -3,10 +3,12 @@ package system
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api"
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -20,7 +22,8 @@ func ProblemsCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "problems", Operands: "[OPTIONS]", Short: "List what needs attention, with causes and fixes (works without a leader)",
 		Long: "Lists the same problems as the dashboard and notifications, the most serious first. Each stays until its\n" +
-			"repair is observed, or its object is removed. Exits with 1 if there are any. See also: shoal why, shoal notify.",
+			"repair is observed, or its object is removed. Exits with 1 if one is more serious than info.\n" +
+			"See also: shoal why, shoal notify.",
 		Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, _ []string) error {
 			problems, err := apiClient.Problems(ctx)
@@ -36,7 +39,7 @@ func ProblemsCommand(s *command.Shell) *command.Command {
 			} else if err := format.Write(s.Out, format.Table{}, form, false, problems); err != nil {
 				return err
 			}
-			return badIf(len(problems) > 0)
+			return badIf(slices.ContainsFunc(problems, api.Problem.IsFault))
 		}),
 	}
 }

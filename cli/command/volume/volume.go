@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"shoal/api/client"
 	"shoal/api/volumespec"
@@ -157,24 +159,34 @@ func register(s *command.Shell) *command.Command {
 
 func settings(s *command.Shell) *command.Command {
 	var (
-		onNodeLoss string
-		f          = &command.Flags{}
+		onNodeLoss, accept, require string
+		f                           = &command.Flags{}
 	)
 	f.Choice(&onNodeLoss, "on-node-loss", "What a task does when its volume's node is unavailable", volumespec.Wait, volumespec.Empty)
+	f.Text(&accept, "accept-no-backup", `Stack whose data without a backup is no problem, or "*" for the whole cluster`)
+	f.Text(&require, "require-backup", `Undo --accept-no-backup for a stack, or for "*"`)
 	return &command.Command{
 		Name: "settings", Reports: true, Operands: "[OPTIONS]", Short: "Show or change the cluster's defaults for volumes",
 		Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			current, err := api.VolumeSettings(ctx)
-			if err == nil && onNodeLoss != "" {
-				current.OnNodeLoss = onNodeLoss
+			if err == nil && cmp.Or(onNodeLoss, accept, require) != "" {
+				current.OnNodeLoss = cmp.Or(onNodeLoss, current.OnNodeLoss)
+				current.AcceptNoBackup = slices.DeleteFunc(current.AcceptNoBackup, func(stack string) bool { return stack == require || stack == accept })
+				if accept != "" {
+					current.AcceptNoBackup = append(current.AcceptNoBackup, accept)
+				}
 				err = api.SetVolumeSettings(ctx, current)
 			}
 			if err != nil {
 				return err
 			}
-			s.Report(volumespec.Settings{OnNodeLoss: cmp.Or(current.OnNodeLoss, volumespec.Wait)})
-			fmt.Fprintln(s.Out, "on-node-loss:", cmp.Or(current.OnNodeLoss, volumespec.Wait))
+			current.OnNodeLoss = cmp.Or(current.OnNodeLoss, volumespec.Wait)
+			s.Report(current)
+			fmt.Fprintln(s.Out, "on-node-loss:", current.OnNodeLoss)
+			if len(current.AcceptNoBackup) > 0 {
+				fmt.Fprintln(s.Out, "accept-no-backup:", strings.Join(current.AcceptNoBackup, ", "))
+			}
 			return nil
 		}),
 	}

@@ -45,7 +45,7 @@ func TestAnnotationsProtectAClaim(t *testing.T) {
 
 func TestProblemsNameTheAnnotationOfAClaim(t *testing.T) {
 	for metadata, want := range map[string]string{
-		`annotations: {shoal.backup: 'to: offsite'}`:                    "metadata.annotations: shoal.backup: to and schedule are required",
+		`annotations: {shoal.backup: 'keep: many'}`:                     "metadata.annotations: shoal.backup.keep: ",
 		`annotations: {shoal.backup: '{to: a, schedule: */5 * * * *}'}`: "metadata.annotations: shoal.backup: must be a YAML mapping",
 		`annotations: {shoal.standby: 'every: soon'}`:                   `metadata.annotations: shoal.standby.every: invalid value "soon"`,
 		`annotations: {shoal.standby: '{every: 1m, nod: a}'}`:           "shoal.standby.nod: unknown key; use every, node",

@@ -12,6 +12,9 @@ import (
 // planEnd replaces a stored problem with the record of its end.
 func planEnd(p api.Problem) []state.Change {
 	changes := []state.Change{state.Delete(state.KindProblem, p.ID)}
+	if !p.IsFault() { // history has only faults
+		return changes
+	}
 	p.Fix = "" // an outdated command can do harm
 	return append(changes, state.Put(&state.EndedProblem{Problem: p}))
 }

@@ -72,6 +72,7 @@ func clusterKinds() []kind {
 		{name: notify.VolumePaused, find: longPauses, severity: warning, state: "long pauses", check: "volumes"},
 		{name: notify.SnapshotFailed, find: failedCopies, severity: warning, state: "snapshots failing", check: "volumes", messageDelay: retryTime},
 		{name: notify.BackupFailed, find: failedBackups, severity: warning, state: "backups failing", check: "backups", messageDelay: retryTime},
+		{name: notify.BackupMissing, find: missingBackups, severity: notify.Info, state: "no backup", check: "backups"},
 		{name: notify.FailoverImpossible, find: impossibleFailovers, severity: warning, state: "cannot fail over", check: "volumes"},
 		{name: notify.VolumeFailedOver, find: pastFailovers, severity: warning},
 		{name: notify.ClusterRestored, find: pastRestore, severity: warning},

@@ -56,6 +56,9 @@ func compare(a, b api.Problem) int {
 		if p.Severity != notify.Critical {
 			rank += 2
 		}
+		if !p.IsFault() {
+			rank += 2
+		}
 		if !isShared(p) {
 			rank++
 		}

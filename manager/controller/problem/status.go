@@ -9,8 +9,6 @@ import (
 	"shoal/api"
 	"shoal/api/access"
 	"shoal/api/notify"
-	"shoal/manager/plan/query"
-	"shoal/raftstore/state"
 )
 
 // findings returns the lines of "shoal status" for a list: one for each check that has problems.
@@ -32,6 +30,9 @@ func findings(problems []api.Problem) (found []api.Finding) {
 	for _, check := range checks {
 		first, others := byCheck[check][0], len(byCheck[check])-1
 		f := api.Finding{Check: check, Level: api.Warn, Detail: strings.TrimSuffix(first.Summary+": "+first.Cause, ": "), Remedy: first.Fix}
+		if !first.IsFault() {
+			f.Level = api.Info
+		}
 		f.Problems = len(byCheck[check])
 		if others > 0 {
 			f.Detail += fmt.Sprintf(`; and %d more in "shoal problems"`, others)
@@ -57,26 +58,6 @@ func checkOf(kinds []kind, p api.Problem) string {
 	return "problems"
 }
 
-// backupAges describes the most outdated of the scheduled backups, or returns "" without any.
-func backupAges(v *state.View, now time.Time) string {
-	var last, verified []time.Time
-	for _, s := range query.BackupSubjects(v) {
-		last = append(last, s.Record.Last.TakenAt)
-		verified = append(verified, s.Record.Verified.TakenAt)
-	}
-	if len(last) == 0 {
-		return ""
-	}
-	age := func(times []time.Time) string {
-		oldest := slices.MinFunc(times, time.Time.Compare)
-		if oldest.IsZero() {
-			return "pending"
-		}
-		return "at most " + max(now.Sub(oldest), 0).Round(time.Second).String() + " old"
-	}
-	return fmt.Sprintf("%d scheduled; last backup %s, last verified backup %s", len(last), age(last), age(verified))
-}
-
 // Status returns the lines of "shoal status" for the caller's list, and the checks that also report when all is well.
 func (m *Monitor) Status(rights *access.Rights) []api.Finding {
 	found := findings(m.List(rights))
@@ -89,13 +70,13 @@ func (m *Monitor) Status(rights *access.Rights) []api.Finding {
 	if m.Report() != nil && indexOf("controllers") < 0 {
 		found = append(found, api.Finding{Check: "controllers", Level: api.OK, Detail: "running without lasting errors"})
 	}
-	ages := backupAges(m.config.Store.View(), time.Now())
+	backups := backupsFinding(m.config.Store.View(), time.Now())
 	switch i := indexOf("backups"); {
-	case ages == "":
+	case backups.Detail == "":
 	case i < 0:
-		found = append(found, api.Finding{Check: "backups", Level: api.OK, Detail: ages})
-	default:
-		found[i].Detail += " (" + ages + ")"
+		found = append(found, backups)
+	case found[i].Level != api.Info:
+		found[i].Detail += " (" + backups.Detail + ")"
 	}
 	return found
 }

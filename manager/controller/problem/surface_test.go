@@ -39,9 +39,10 @@ func scenarios() []scenario {
 		updateScenarios(), waitScenarios(), accessScenarios())
 }
 
+// The kind that only informs has TestDataWithoutABackupIsListedButNotSent.
 func TestEveryKindHasAScenario(t *testing.T) {
 	for _, kind := range problem.ListedKinds() {
-		if !slices.ContainsFunc(scenarios(), func(s scenario) bool { return s.kind == kind }) {
+		if kind != notify.BackupMissing && !slices.ContainsFunc(scenarios(), func(s scenario) bool { return s.kind == kind }) {
 			t.Errorf("no scenario raises %s", kind)
 		}
 	}

@@ -102,6 +102,7 @@ func raiseSecondWriter(c *cluster) {
 }
 
 func raiseSplit(c *cluster) {
+	c.acceptNoBackup(volumespec.AllStacks)
 	c.putWeb(2, func(s *state.Service) {
 		s.Spec.TaskTemplate.ContainerSpec.Mounts = []mount.Mount{{Type: mount.TypeVolume, Source: "shop_files", Target: "/data"}}
 	})

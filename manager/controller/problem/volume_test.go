@@ -24,6 +24,11 @@ func (c *cluster) putVolume(claim volumespec.Claim, change func(*state.Persisten
 		ID: "v1", Name: claim.Name, Claimed: true, Phase: volumespec.Ready, Slots: []string{"web.1"},
 		Location: volumespec.Location{ID: "l1", NodeID: "n1"}, Backups: state.BackupRecord{Series: "s"},
 	}
+	if claim.Backup != nil {
+		p.Backups.Last = volumespec.Backup{ID: "b0", TakenAt: time.Now(), Bytes: 1}
+	} else {
+		claim.Labels[volumespec.LabelBackup] = "false"
+	}
 	if claim.Failover != nil {
 		p.Lease = &state.VolumeLease{LocationID: "l1", Duration: 30 * time.Second}
 	}

@@ -3,7 +3,9 @@ package control
 import (
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
+	"shoal/manager/plan/rbac"
 	"shoal/raftstore/state"
+	"slices"
 )
 
 // PlanClassPut creates a validated class, or with replace updates it.
@@ -75,6 +77,23 @@ func checkClassUnused(v *state.View, name, action string) error {
 // PlanVolumeSettings replaces the cluster's defaults for volumes.
 func PlanVolumeSettings(v *state.View, s volumespec.Settings) ([]state.Change, error) {
 	next := *v.Cluster()
+	for _, stack := range s.AcceptNoBackup {
+		isKnown := stack == volumespec.AllStacks || slices.Contains(next.AcceptNoBackup, stack) || v.HasStack(stack) || hasVolumeOfStack(v, stack)
+		if !isKnown {
+			return nil, apierr.NotFound("stack", stack)
+		}
+	}
 	next.OnNodeLoss = s.OnNodeLoss
+	next.AcceptNoBackup = slices.Compact(slices.Sorted(slices.Values(s.AcceptNoBackup)))
 	return []state.Change{state.Put(&next)}, nil
+}
+
+// hasVolumeOfStack reports whether a stack, which may have been removed, has left a volume.
+func hasVolumeOfStack(v *state.View, stack string) bool {
+	for p := range v.PersistentVolumes("") {
+		if owner, _ := rbac.StackOf(v, p); owner == stack && stack != "" {
+			return true
+		}
+	}
+	return false
 }

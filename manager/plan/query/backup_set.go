@@ -74,7 +74,7 @@ func OnlyReads(s *state.Service, p *state.PersistentVolume) bool {
 // IsLeftOutOfBackups reports whether a user has turned off the backups of a volume, in its claim or with volumespec.LabelBackup.
 func IsLeftOutOfBackups(v *state.View, p *state.PersistentVolume) bool {
 	claim := Deref(v.ClaimOf(p)).Spec
-	if claim.Backup.IsOff() || turnsBackupsOff(claim.Labels) {
+	if claim.Backup.IsOff() || volumespec.TurnsBackupsOff(claim.Labels) {
 		return true
 	}
 	services := append(binding.Services(v, p), binding.Owners(v, p)...)
@@ -87,7 +87,7 @@ func IsLeftOutOfBackups(v *state.View, p *state.PersistentVolume) bool {
 		if mountTurnsBackupsOff(&c, p.Name, p.Target) {
 			return true
 		}
-		isLabeled = isLabeled && turnsBackupsOff(c.Labels)
+		isLabeled = isLabeled && volumespec.TurnsBackupsOff(c.Labels)
 	}
 	return isLabeled && len(services) > 0
 }
@@ -96,13 +96,8 @@ func IsLeftOutOfBackups(v *state.View, p *state.PersistentVolume) bool {
 func mountTurnsBackupsOff(c *swarm.ContainerSpec, name, target string) bool {
 	return slices.ContainsFunc(c.Mounts, func(m mount.Mount) bool {
 		isOfVolume := m.Source == name || m.Source == "" && path.Clean(m.Target) == target
-		return isOfVolume && turnsBackupsOff(Deref(m.VolumeOptions).Labels)
+		return isOfVolume && volumespec.TurnsBackupsOff(Deref(m.VolumeOptions).Labels)
 	})
-}
-
-func turnsBackupsOff(labels map[string]string) bool {
-	isOn, err := strconv.ParseBool(labels[volumespec.LabelBackup])
-	return err == nil && !isOn
 }
 
 // BackupName identifies a volume in a repository, independently of the cluster. The copies

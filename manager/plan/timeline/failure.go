@@ -92,7 +92,9 @@ func failureEntry(f failure.Failure) timeline.Entry {
 
 func (b *builder) addProblems() {
 	for p := range b.whole.Problems() {
-		b.addProblem(p.Problem, time.Time{})
+		if p.Problem.IsFault() {
+			b.addProblem(p.Problem, time.Time{})
+		}
 	}
 	var all span
 	byStack := map[string]span{}

@@ -27,6 +27,7 @@ const (
 	hasClearText
 	hasScopedDeployers
 	hasViewers
+	hasUnscheduledVolumes
 )
 
 // affected has the names of the objects for which each condition holds. One that cannot be read has no entry.
@@ -52,6 +53,7 @@ func findAffected(ctx context.Context, manager *client.Client) affected {
 	}
 	found.addTraffic(ctx, manager)
 	found.addCredentials(ctx, manager)
+	found.addBackups(ctx, manager)
 	return found
 }
 

@@ -30,6 +30,15 @@ func from120() []note {
 		{beforeFinalizing, always, "Anonymous volumes and writable bind directories with data become [tracked volumes](storage.md#plain-volumes), " +
 			"which keep their tasks on their nodes. Give a service whose files are only a cache the container label " +
 			"`shoal.volume.on-node-loss=empty`."},
+		{beforeFinalizing, hasUnscheduledVolumes, "Every volume without a schedule will be [backed up each night](backups.md#schedules) to the " +
+			"oldest repository, starting at once, and so will the anonymous volumes and bind directories that become tracked. To leave one out, give it the " +
+			"label `shoal.volume.backup=false`."},
+		{fromThenOn, always, "`shoal problems` lists [data without a backup](backups.md#monitoring) with the new severity `info`, which " +
+			"changes no exit code and sends no notification."},
+		{fromThenOn, always, "`node add` gives a cluster three managers when it grows to three hosts, and may promote its only worker. " +
+			"`--role worker` avoids that."},
+		{fromThenOn, always, "Managers keep the key of their automatic backups, the last one also after `shoal leave --force`. Delete " +
+			"`/var/lib/shoal` before you give that host away."},
 		{fromThenOn, always, "A [snapshot](rollback-data.md) precedes each new image of a volume's writer, and needs as much space as the " +
 			"volume. To skip one, label it `shoal.volume.deploy-snapshot=false`. Remove `--snapshot` from `app upgrade`, and old " +
 			"`image-update-*` snapshots with `shoal volume snapshot rm`. Until finalization, image updates of services with volumes wait."},

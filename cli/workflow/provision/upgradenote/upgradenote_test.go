@@ -165,6 +165,23 @@ func TestNotesNameWhatTheyAffect(t *testing.T) {
 	}
 }
 
+func TestNotesListTheVolumesWhoseBackupsStart(t *testing.T) {
+	upgrade := Upgrade{Running: []string{"1.2.0"}, Target: "2.0.0"}
+	responses := map[string]string{
+		"volume-repositories": `[{"Name":"offsite"}]`,
+		"volume-claims":       `[{"Name":"cache","Labels":{"shoal.volume.backup":"false"}}]`,
+		"volumes": `[{"Name":"uploads","Ref":"uploads","Phase":"ready","Used":2147483648}, {"Name":"cache","Ref":"cache","Phase":"ready"},
+			{"Name":"db","Ref":"db","Phase":"ready","Backups":{}}]`,
+	}
+	if out := printed(t, responses, upgrade); !strings.Contains(out, "This affects uploads (2GiB).") {
+		t.Error(out)
+	}
+	responses["volume-repositories"] = "[]"
+	if out := printed(t, responses, upgrade); strings.Contains(out, "each night") {
+		t.Errorf("without a repository: %s", out)
+	}
+}
+
 func TestPrintedText(t *testing.T) {
 	if out := printed(t, nil, Upgrade{Running: []string{"2.0.0"}, Target: "2.0.1"}); out != "" {
 		t.Errorf("an upgrade without notes prints %q", out)

@@ -137,12 +137,13 @@ func (a agent) Snapshot(ctx context.Context, r volumerpc.SnapshotRequest, _ volu
 
 func (a agent) Backup(ctx context.Context, r volumerpc.BackupRequest, _ volumerpc.Report) (out volumerpc.Result, err error) {
 	err = a.call(ctx, "backup", func() error {
-		if d := a.w.disks[r.From.ID]; d.active || d.data == torn || r.Repository.Password != "hunter2" {
+		if d := a.w.disks[r.From.ID]; d.active != r.Live || d.data == torn || r.Repository.Password != "hunter2" {
 			return fmt.Errorf("cannot back up %+v", d)
 		}
 		out.BackupID = a.store(r.Origin, r.Volume, r.TakenAt, backup{data: a.w.disks[r.From.ID].data})
 		stored := &a.w.backups[len(a.w.backups)-1]
 		stored.DataID = r.DataID
+		stored.Live = r.Live
 		stored.ScheduleID = r.Origin.Series
 		if r.SetSize > 1 {
 			stored.SetSize = r.SetSize
@@ -153,6 +154,9 @@ func (a agent) Backup(ctx context.Context, r volumerpc.BackupRequest, _ volumerp
 }
 
 func (a agent) RestoreBackup(ctx context.Context, r volumerpc.RestoreRequest, _ volumerpc.Report) (volumerpc.Result, error) {
+	if r.To.ID == "" {
+		return volumerpc.Result{}, a.call(ctx, "restore", func() error { return nil })
+	}
 	return a.transfer(ctx, "restore", r.To, func() (int, error) {
 		for _, b := range a.w.backups {
 			if b.ID == r.BackupID {

@@ -249,6 +249,9 @@ func (c *Controller) failed(ctx context.Context, op *state.VolumeOperation, caus
 		text = fmt.Sprintf("gave up after %s: %s", limit, text)
 	}
 	return c.commit(ctx, op, func(v *state.View) ([]state.Change, error) {
+		if changes, isLive := planLiveFallback(v, op, cause, time.Now()); isLive {
+			return changes, nil
+		}
 		ended, prefix := blamed(v, *op, cause)
 		return planFailure(v, ended, prefix+text, time.Now().UTC()), nil
 	})

@@ -70,7 +70,7 @@ func TestDefaultBackupsExpire(t *testing.T) {
 	withRepository(t, func(w *world) {
 		w.Put(&state.BackupRepository{Spec: volumespec.StoredRepository{Repository: offsite().Repository}})
 		w.addVolume("data.1", unclaimed, func(p *state.PersistentVolume, _ *volumespec.Claim) { p.Hostname = "a" })
-		elapse(40 * 24 * time.Hour)
+		elapse(30 * 24 * time.Hour)
 		if kept := len(w.listed("data.1@a")); kept < 9 || kept > 11 {
 			t.Errorf("%d backups are kept, want those of 7 days and 4 weeks", kept)
 		}

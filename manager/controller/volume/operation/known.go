@@ -18,7 +18,7 @@ func backupsOf(v *state.View, op *state.VolumeOperation) (backups []volumespec.B
 		return []volumespec.Backup{{ID: op.BackupID, Volume: volumespec.ClusterState, TakenAt: op.TakenAt, Check: op.Check}}
 	}
 	for _, part := range op.Parts {
-		b := volumespec.Backup{ID: cmp.Or(part.BackupID, op.BackupID), Volume: part.Ref, TakenAt: op.TakenAt, Bytes: part.Bytes, Check: op.Check}
+		b := volumespec.Backup{ID: cmp.Or(part.BackupID, op.BackupID), Volume: part.Ref, TakenAt: op.TakenAt, Bytes: part.Bytes, Check: op.Check, Live: op.Live}
 		if p := v.PersistentVolume(part.VolumeID); p != nil {
 			b.Volume = backupName(v, p)
 		}

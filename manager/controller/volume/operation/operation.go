@@ -73,6 +73,9 @@ func steps(op *state.VolumeOperation) []string {
 	}
 	switch op.Type {
 	case typeVerify:
+		if op.Parts[0].To.ID == "" { // there is no room for a copy
+			return []string{stepDownload}
+		}
 		if op.DrillServiceID != "" {
 			return []string{stepCreate, stepDownload, stepCheck, stepDrill}
 		}
@@ -89,6 +92,9 @@ func steps(op *state.VolumeOperation) []string {
 		}
 		return []string{stepSnapshot}
 	case typeBackup:
+		if op.Live {
+			return []string{stepUpload}
+		}
 		return []string{stepSnapshot, stepUpload}
 	case typeStandby:
 		return []string{stepSnapshot, stepCreate, stepCopy}

@@ -170,7 +170,7 @@ func planSuccess(v *state.View, op *state.VolumeOperation, now time.Time) []stat
 			}))
 		case op.Type == typeStandby:
 			changes = append(changes, recordStandby(v, op, part, now)...)
-		case op.Type == typeVerify:
+		case op.Type == typeVerify && part.To.ID != "":
 			op.Garbage = append(op.Garbage, part.To)
 		case part.Snapshot.ID != "":
 			op.Garbage = append(op.Garbage, part.Snapshot)

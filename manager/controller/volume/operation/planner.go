@@ -125,7 +125,9 @@ func (pl *Planner) readable(p *state.PersistentVolume) (volumespec.Location, err
 		case 1:
 			l.NodeID = writers[0]
 		default:
-			return l, apierr.Conflict("volume %s has writers on %d nodes, so a snapshot would not be consistent: scale its services down first", pl.ref(p), len(writers))
+			l.NodeID = writers[0]
+			return l, noSnapshotError{apierr.Conflict("volume %s has writers on %d nodes, so a snapshot would not be consistent: scale its services down first",
+				pl.ref(p), len(writers))}
 		}
 	}
 	return l, pl.checkSource(l.NodeID)

@@ -258,18 +258,15 @@ func (pl *Planner) scheduledOperation(s query.BackupSubject, kind string) *state
 // runScheduled starts a backup or a verification, or records and returns why it cannot start.
 func (pl *Planner) runScheduled(s query.BackupSubject, kind string) (refused *state.VolumeOperation) {
 	op := pl.scheduledOperation(s, kind)
-	parts := op.Parts
 	_, err := findRepository(pl.v, s.Policy.To) // an undeleted claim may name one that was removed
 	switch {
 	case err != nil || s.Volume == nil:
 	case kind == typeVerify:
 		err = pl.planVerify(op, s.Volume, Located{Found: knownSet(pl.v, s.Record.Last, s.Volume.Location.NodeID), Repository: *op.Repository})
-		parts = op.Parts
 	default:
-		parts, err = pl.backupParts(s.Volume)
+		err = pl.planBackup(op, s.Volume)
 	}
 	if err == nil {
-		op.Parts = parts
 		pl.start(op, nil)
 		return nil
 	}

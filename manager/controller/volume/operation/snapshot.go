@@ -2,6 +2,7 @@ package operation
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -79,7 +80,7 @@ func (pl *Planner) captureParts(volumes []*state.PersistentVolume, standby bool)
 				total[storage.Path] -= s.Bytes
 			}
 			if err := pl.checkHeadroom(part.From.NodeID, storage.Path, total[storage.Path]); err != nil {
-				return nil, apierr.Conflict("node %s cannot hold a snapshot of volume %s: %v", query.HostnameOf(pl.v, part.From.NodeID), part.Ref, err)
+				return nil, noSnapshotError{apierr.Conflict("node %s cannot hold a snapshot of volume %s: %v", query.HostnameOf(pl.v, part.From.NodeID), part.Ref, err)}
 			}
 		}
 		part.Snapshot = volumespec.Location{ID: pl.newID(), NodeID: part.From.NodeID, Storage: storage}
@@ -164,24 +165,36 @@ func (pl *Planner) Backup(ref string, r volumespec.Repository) (*state.VolumeOpe
 			return nil, err
 		}
 	}
-	parts, err := pl.backupParts(p)
-	if err != nil {
+	op := &state.VolumeOperation{Type: typeBackup, Repository: &r}
+	if err := pl.planBackup(op, p); err != nil {
 		return nil, err
 	}
-	return pl.start(&state.VolumeOperation{Type: typeBackup, Repository: &r, Parts: parts}, nil), nil
+	return pl.start(op, nil), nil
 }
 
-func (pl *Planner) backupParts(p *state.PersistentVolume) ([]state.VolumePart, error) {
+// planBackup gives op the parts for the set of p.
+func (pl *Planner) planBackup(op *state.VolumeOperation, p *state.PersistentVolume) error {
 	members := query.BackupSet(pl.v, p)
 	parts, err := pl.snapshotParts(members...)
+	_, isLive := errors.AsType[noSnapshotError](err)
+	if isLive {
+		parts, err = pl.liveParts(members, err)
+	}
 	if err != nil && len(members) > 1 {
-		return nil, fmt.Errorf("%w; the volumes of a task are backed up together, except those with the label %s=false", err, volumespec.LabelBackup)
+		return fmt.Errorf("%w; the volumes of a task are backed up together, except those with the label %s=false", err, volumespec.LabelBackup)
 	}
 	if err != nil {
-		return nil, err
+		return err
+	}
+	if err := pl.checkTool(parts[0].From.NodeID, volumerpc.Restic); err != nil {
+		return err
 	}
 	for i, m := range members {
 		parts[i].DataID = cmp.Or(m.Backups.DataID, m.Backups.Series, m.Location.ID)
 	}
-	return parts, pl.checkTool(parts[0].From.NodeID, volumerpc.Restic)
+	op.Parts = parts
+	if isLive {
+		goLive(op, pl.now)
+	}
+	return nil
 }

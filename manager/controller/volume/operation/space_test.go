@@ -20,7 +20,7 @@ func TestCopiesLeaveAMargin(t *testing.T) {
 				NodeID: nodeID, Tools: []string{volumerpc.Rsync, volumerpc.Restic}, Allocatable: map[string]int64{"": gib + gib/8},
 			})
 		}
-		w.addVolume("db")
+		w.addVolume("db", func(p *state.PersistentVolume, _ *volumespec.Claim) { p.Database = "PostgreSQL" })
 		for _, r := range []request{snapshot("db", "s1"), backUp("db", repository())} {
 			_, err := w.submit(r)
 			wantError(t, err, "including a margin of 230.4MiB")

@@ -156,6 +156,9 @@ func (c *Controller) download(ctx context.Context, op *state.VolumeOperation, re
 		total.Check = volumespec.CheckReadBack
 		total.RestoreTime = time.Since(began)
 		total.Note = fmt.Sprint("read back by a restore that took ", roundTime(total.RestoreTime))
+		if op.Parts[0].To.ID == "" {
+			total.Note = "read back without a restore, for which no node has room"
+		}
 	}
 	return total, nil
 }

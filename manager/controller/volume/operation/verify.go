@@ -86,6 +86,8 @@ type verification struct {
 	volumes []*state.PersistentVolume
 	parts   []state.VolumePart
 	drill   *state.Service // nil: none is started
+	// isStreamed means that the data is read, but not written anywhere.
+	isStreamed bool
 }
 
 // planVerify gives op its parts. It chooses another node than the volume's if it can.
@@ -96,6 +98,10 @@ func (pl *Planner) planVerify(op *state.VolumeOperation, p *state.PersistentVolu
 	if err != nil {
 		n, err = pl.choose("", need{prefer: p.Location.NodeID}, fits)
 	}
+	if err != nil && pl.mayStream(job) {
+		job.isStreamed = true
+		n, err = pl.choose("", need{prefer: p.Location.NodeID}, fits)
+	}
 	if err != nil {
 		return fmt.Errorf("no place to restore the backup: %w", err)
 	}
@@ -104,11 +110,23 @@ func (pl *Planner) planVerify(op *state.VolumeOperation, p *state.PersistentVolu
 		if job.drill != nil {
 			to.EngineName = query.ScratchName(to.ID)
 		}
+		if job.isStreamed {
+			to = volumespec.Location{NodeID: n.ID}
+		}
 		job.parts[i].To = to
 	}
 	op.Parts = job.parts
 	op.DrillServiceID = query.Deref(job.drill).ID
 	return nil
+}
+
+// mayStream reports whether a verification needs no files, because it runs neither a command nor a drill.
+func (pl *Planner) mayStream(job verification) bool {
+	hasCommand := func(p *state.PersistentVolume) bool {
+		subject, _ := query.VolumeBackups(pl.v, p)
+		return len(subject.Policy.VerifyCommand) > 0
+	}
+	return pl.v.HasLevel(query.DefaultBackupLevel) && job.drill == nil && !slices.ContainsFunc(job.volumes, hasCommand)
 }
 
 func (pl *Planner) newVerification(p *state.PersistentVolume, b Located) verification {
@@ -166,7 +184,7 @@ func (pl *Planner) checkVerifier(n *state.Node, job verification) error {
 		if err := cmp.Or(binding.CanProvision(pl.v, class, n, 0), pl.checkVerifierOf(n, p)); err != nil {
 			return err
 		}
-		if !class.Driver.Local() {
+		if !class.Driver.Local() || job.isStreamed {
 			continue
 		}
 		total[class.Path] += job.parts[i].Bytes
