@@ -47,6 +47,9 @@ func volumeRequests(ctx context.Context, c *client.Client) map[string]error {
 
 		"GET /shoal/v1/volume-repositories":              errOf(c.ListRepositories(ctx)),
 		"POST /shoal/v1/volume-repositories":             c.CreateRepository(ctx, volumespec.StoredRepository{}),
+		"POST /shoal/v1/backup-setup":                    errOf(c.SetUpBackups(ctx, volumespec.BackupSetup{})),
+		"POST /shoal/v1/backup-setup/check":              errOf(c.CheckBackupSetup(ctx, volumespec.BackupSetup{})),
+		"GET /shoal/v1/volume-repositories/x/recovery":   errOf(c.Recovery(ctx, "x")),
 		"POST /shoal/v1/volume-repositories/x":           c.UpdateRepository(ctx, "x", volumespec.StoredRepository{}),
 		"DELETE /shoal/v1/volume-repositories/x":         c.RemoveRepository(ctx, "x"),
 		"POST /shoal/v1/volume-repositories/x/backup":    errOf(c.BackupCluster(ctx, "x")),
