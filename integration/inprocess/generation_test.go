@@ -29,10 +29,16 @@ type storageEngine struct {
 
 type noVolumeChanges struct{ volume.Host }
 
+var _ volume.Host = storageEngine{}
+
 func (e storageEngine) Root() string                             { return e.root }
 func (e storageEngine) DataRoot(context.Context) (string, error) { return e.root, nil }
 
 func (storageEngine) Volumes(context.Context) ([]engine.Volume, bool, error) { return nil, true, nil }
+
+func (storageEngine) VolumeUsers(context.Context, string) ([]engine.VolumeUser, error) {
+	return nil, nil
+}
 
 // newClusterWithRestic is newCluster for a slow test: each run of restic derives its key for half a second.
 func newClusterWithRestic(t *testing.T, n int) *cluster {
@@ -43,6 +49,7 @@ func newClusterWithRestic(t *testing.T, n int) *cluster {
 	}
 	c := newCluster(t, n)
 	for _, m := range c.machines {
+		harness.Must(t, os.Mkdir(filepath.Join(m.dir, "volumes"), 0o700))
 		m.hasStorage = true
 		m.restart(0)
 	}
@@ -62,7 +69,7 @@ func (c *cluster) withRepository(t *testing.T, m *machine) (rebuild string) {
 	harness.Must(t, err)
 	defer shoal.Close()
 	harness.WaitFor(t, "a node with restic", func() (string, bool) {
-		err := shoal.CreateRepository(t.Context(), volumespec.StoredRepository{Name: "offsite", URL: url, PasswordSecret: "password"})
+		err := shoal.CreateRepository(t.Context(), volumespec.StoredRepository{Name: "offsite", URL: url, PasswordSecret: "password", AllowLocal: true})
 		return fmt.Sprint(err), err == nil
 	})
 	admin.must("config create first " + password)
