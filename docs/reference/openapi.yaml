@@ -5982,8 +5982,13 @@ components:
           type: string
         DataID:
           type: string
+        Diverged:
+          type: boolean
         Earlier:
           type: boolean
+        Generation:
+          format: int64
+          type: integer
         ID:
           type: string
         Incomplete:
@@ -6549,6 +6554,8 @@ components:
         AdvertiseAddr:
           type: string
         Backup:
+          type: string
+        Cluster:
           type: string
         Credentials:
           type: string
@@ -12003,6 +12010,30 @@ paths:
         - client
         - manager
       x-verb: get
+  /shoal/v1/volume-repositories/{name}/take-over:
+    post:
+      operationId: RepositoryTakeOver
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Continue backups to a repository that a restored copy of the cluster
+        uses
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/volume-repositories/{name}/verify:
     post:
       operationId: ClusterBackupVerify
