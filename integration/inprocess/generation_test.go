@@ -107,11 +107,11 @@ func TestARebuildStopsTheBackupsOfTheOldCluster(t *testing.T) {
 	second.admin(t).must("backup --repo offsite")
 
 	old.start()
-	t.Log(old.admin(t).awaitText("problems", "shoal volume repository take-over offsite"))
-	t.Log(old.admin(t).refused("backup --repo offsite", "no longer writes to the repository"))
+	old.admin(t).awaitText("problems", "shoal volume repository take-over offsite")
+	old.admin(t).refused("backup --repo offsite", "no longer writes to the repository")
 	old.admin(t).must("volume repository take-over offsite")
 	second.admin(t).refused("backup --repo offsite", "no longer writes to the repository")
-	t.Log(old.admin(t).must("volume backups --repo offsite", "of another generation"))
+	old.admin(t).must("volume backups --repo offsite", "of another generation")
 
 	// The new host has the address of the old one. The state of the second is newer, but was given up.
 	old.stop()

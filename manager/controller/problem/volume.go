@@ -127,7 +127,7 @@ func failedBackups(f facts) (found []condition) {
 		c.fix = "shoal volume repository ls"
 		if backup.Kind == volumespec.BackupReplaced {
 			c.summary = "backups have stopped, because a restored copy of this cluster uses " + backup.Object
-			c.fix = query.TakeOverCommand(backup.Repository)
+			c.fix = "shoal node ls" // the hosts to switch off; a take-over would stop the backups of the cluster in use
 		}
 		if backup.Kind == volumespec.BackupDamaged { // which hides whether new ones succeed
 			c.key = "damaged/" + backup.Object

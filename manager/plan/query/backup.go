@@ -165,7 +165,7 @@ func repositoryProblem(v *state.View, r *state.BackupRepository, now time.Time) 
 	replacedAt := ReplacedAt(v, r.Spec.Name)
 	switch kind, message := s.Problem(v, now); {
 	case !replacedAt.IsZero():
-		return volumespec.BackupReplaced, ReplacedText(replacedAt) + "; to keep this one instead, take the repository over"
+		return volumespec.BackupReplaced, ReplacedText(replacedAt, r.Spec.Name)
 	case v.Cluster().Rebuilding:
 		return volumespec.BackupOverdue, `backups are paused until "shoal volume restore-lost" has succeeded`
 	case kind != "":

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"fmt"
 	"time"
 
 	"shoal/raftstore/state"
@@ -15,13 +16,8 @@ func ReplacedAt(v *state.View, repository string) time.Time {
 	return at
 }
 
-// ReplacedText says why a cluster does not write to a repository, and what to do if that is right.
-func ReplacedText(at time.Time) string {
-	return "a copy of this cluster that was restored from a backup has used the repository since " + at.UTC().Format(time.RFC3339) +
-		"; if that copy has replaced it, switch these hosts off"
-}
-
-// TakeOverCommand returns the command that makes a replaced cluster write to a repository again.
-func TakeOverCommand(repository string) string {
-	return "shoal volume repository take-over " + repository
+// ReplacedText says why a cluster does not write to a stored repository, and what to do about it.
+func ReplacedText(at time.Time, repository string) string {
+	return fmt.Sprintf(`a restored copy of this cluster has used the repository since %s; if that copy has replaced it, switch these hosts off; `+
+		`to give up the copy instead, run "shoal volume repository take-over %s"`, at.UTC().Format(time.RFC3339), repository)
 }

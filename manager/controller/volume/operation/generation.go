@@ -62,11 +62,10 @@ func (c *Controller) checkGeneration(ctx context.Context, url string, h volumerp
 	if err != nil {
 		return err
 	}
-	remedy := `store the repository, and run "shoal volume repository take-over NAME"`
 	if stored := storedAt(v, url); stored != nil {
-		remedy = fmt.Sprintf(`run "%s"`, query.TakeOverCommand(stored.Spec.Name))
+		return fmt.Errorf("%w: %s", errReplaced, query.ReplacedText(at, stored.Spec.Name))
 	}
-	return fmt.Errorf("%w: %s; to keep this one instead, %s", errReplaced, query.ReplacedText(at), remedy)
+	return fmt.Errorf(`%w: %s after "shoal volume repository create NAME"`, errReplaced, query.ReplacedText(at, "NAME"))
 }
 
 // enterGeneration precedes every write to a repository. It records the cluster's generation if that is new there.
