@@ -5,11 +5,14 @@ package filter
 import (
 	"net"
 	"net/netip"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"shoal/internal/test/tiertest"
 )
 
 // datagrams connects a UDP socket in one namespace with a listener in another.
@@ -39,6 +42,7 @@ func arrived(server *net.UDPConn) (count int) {
 }
 
 func TestNoPacketPassesWhileTheTableIsReplaced(t *testing.T) {
+	tiertest.FullOnly(t)
 	for _, c := range []struct {
 		name, from, to, address string
 		change                  func(*Want)
@@ -66,6 +70,7 @@ func TestNoPacketPassesWhileTheTableIsReplaced(t *testing.T) {
 }
 
 func TestNoAllowedPacketIsDroppedWhileTheTableIsReplaced(t *testing.T) {
+	tiertest.FullOnly(t)
 	y, w := newYard(t), both()
 	w.Policies = []Policy{{Addr: netip.MustParseAddr("10.252.1.2"), Rules: []PolicyRule{{Tasks: addrs("10.252.1.4", "10.252.1.50")}}}}
 	w.Senders = Senders{Bridges: []string{"shoal_gw"}, Addrs: w.Local}
@@ -97,7 +102,7 @@ func replaceDuring(t *testing.T, w Want, send func() bool) (sent int) {
 			}
 		}
 	})
-	for range 60 {
+	for range 300 {
 		f.clean = false
 		apply(t, f, w)
 	}
@@ -120,7 +125,10 @@ func TestAReplacedTableEqualsANewOne(t *testing.T) {
 		}
 		return blocks
 	}
-	handle := func() string { return strings.SplitN(y.run("nft -a list table inet shoal"), "\n", 2)[0] }
+	handles := func() string {
+		lines := regexp.MustCompile(`(table inet shoal|chain isolation) . # handle \d+`).FindAllString(y.run("nft -a list table inet shoal"), -1)
+		return strings.Join(lines, "\n")
+	}
 	want := content()
 	for _, c := range []struct {
 		damage string
@@ -133,10 +141,10 @@ func TestAReplacedTableEqualsANewOne(t *testing.T) {
 		{"flush chain inet shoal guard ; delete chain inet shoal guard ; add chain inet shoal guard { type filter hook input priority 0 ; }", false},
 		{"flush table inet shoal ; delete set inet shoal peers4 ; add set inet shoal peers4 { type ipv6_addr ; }", false},
 	} {
-		before := handle()
+		before := handles()
 		y.run("nft " + c.damage)
 		apply(t, newFilter(t), both())
-		if isKept := handle() == before; isKept != c.isKept {
+		if isKept := handles() == before; isKept != c.isKept {
 			t.Errorf("after %q, the table was kept: %v", c.damage, isKept)
 		}
 		for block := range content() {
