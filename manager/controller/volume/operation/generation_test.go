@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/runspec"
 	"shoal/api/volumespec"
 	"shoal/core/volumerpc"
 	"shoal/raftstore/state"
@@ -156,5 +159,28 @@ func TestNoGenerationStartsWhileManagersMayBeOld(t *testing.T) {
 		elapse(time.Hour)
 		w.wantProblems("repository offsite failed")
 		wantError(w.t, w.View().BackupRepository("offsite").Backups.Error, "take-over offsite")
+	})
+}
+
+func TestEachGenerationStoresItsImages(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.addService("pg")
+		w.deploy(func(c *swarm.ContainerSpec, run *runspec.Spec) {
+			c.Image = builtName
+			run.ImageID = "sha256:1"
+		})
+		elapse(10 * time.Minute)
+		w.restoreState()
+		elapse(3 * time.Hour)
+		var tags []string
+		for _, b := range w.content() {
+			if b.Image != "" {
+				tags = append(tags, b.Cluster)
+			}
+		}
+		restored := volumerpc.Generation{Cluster: "cluster", Number: w.View().Cluster().RestoredAt.UnixMilli()}
+		if want := []string{"cluster", restored.Tag()}; !slices.Equal(tags, want) {
+			w.t.Errorf("the copies of the image have the tags %q, want %q", tags, want)
+		}
 	})
 }
