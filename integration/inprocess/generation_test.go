@@ -43,7 +43,6 @@ func (storageEngine) VolumeUsers(context.Context, string) ([]engine.VolumeUser, 
 // newClusterWithRestic is newCluster for a slow test: each run of restic derives its key for half a second.
 func newClusterWithRestic(t *testing.T, n int) *cluster {
 	t.Helper()
-	tiertest.FullOnly(t)
 	if _, err := exec.LookPath("restic"); err != nil {
 		tiertest.Unavailable(t, err)
 	}
@@ -93,6 +92,7 @@ func rebuildOn(t *testing.T, m *machine, rebuild string) {
 }
 
 func TestARebuildStopsTheBackupsOfTheOldCluster(t *testing.T) {
+	tiertest.FullOnly(t)
 	t.Parallel()
 	c := newClusterWithRestic(t, 3)
 	old, second, third := c.machines[0], c.machines[1], c.machines[2]
@@ -124,6 +124,7 @@ func TestARebuildStopsTheBackupsOfTheOldCluster(t *testing.T) {
 }
 
 func TestAClusterThatIsNotFinalizedIsRebuilt(t *testing.T) {
+	tiertest.FullOnly(t)
 	t.Parallel()
 	c := newClusterWithRestic(t, 2)
 	old, fresh := c.machines[0], c.machines[1]

@@ -169,7 +169,7 @@ func TestEachGenerationStoresItsImages(t *testing.T) {
 			c.Image = builtName
 			run.ImageID = "sha256:1"
 		})
-		elapse(10 * time.Minute)
+		elapse(70 * time.Minute)
 		w.restoreState()
 		elapse(3 * time.Hour)
 		var tags []string
