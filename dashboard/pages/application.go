@@ -95,6 +95,9 @@ func addBackups(byService map[string]*application, volumes []volumespec.Volume, 
 		}
 	}
 	for _, v := range volumes {
+		if v.BackupOff && v.BackupAt.IsZero() {
+			continue
+		}
 		users := map[*application]bool{}
 		for _, service := range v.Services {
 			users[byService[service]] = true

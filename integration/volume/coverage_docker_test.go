@@ -49,7 +49,7 @@ func TestARepositoryCoversEveryVolume(t *testing.T) {
 	s.InRootOf(t, h, "shop_files", "head -c 40M /dev/urandom >data/video")
 
 	harness.AwaitOutput(t, h, "problems", "INFO: stack shop has data without a backup", "shoal backup setup URL")
-	run("shoal problems && shoal status && shoal ls && shoal status shop", "none of shop_data")
+	run("shoal problems && shoal status && shoal ls && shoal status shop", "none of", "shop_data, shop_log")
 	run("shoal volume settings --accept-no-backup shop", "accept-no-backup: shop")
 	harness.AwaitOutput(t, h, "problems", "No problems")
 	run("shoal volume settings --require-backup shop")

@@ -137,7 +137,7 @@ func (a agent) Snapshot(ctx context.Context, r volumerpc.SnapshotRequest, _ volu
 
 func (a agent) Backup(ctx context.Context, r volumerpc.BackupRequest, _ volumerpc.Report) (out volumerpc.Result, err error) {
 	err = a.call(ctx, "backup", func() error {
-		if d := a.w.disks[r.From.ID]; d.active != r.Live || d.data == torn || r.Repository.Password != "hunter2" {
+		if d := a.w.disks[r.From.ID]; d.active != r.Live || a.nodeID != r.From.NodeID || d.data == torn || r.Repository.Password != "hunter2" {
 			return fmt.Errorf("cannot back up %+v", d)
 		}
 		out.BackupID = a.store(r.Origin, r.Volume, r.TakenAt, backup{data: a.w.disks[r.From.ID].data})

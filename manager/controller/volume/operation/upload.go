@@ -33,7 +33,7 @@ func (c *Controller) upload(ctx context.Context, op *state.VolumeOperation, r vo
 	defer release()
 
 	index, done := nextUpload(op)
-	agent, report := c.config.Agent(op.Parts[index].Snapshot.NodeID), c.report(op, done)
+	agent, report := c.config.Agent(source(op.Parts[index]).NodeID), c.report(op, done)
 	listed, err := agent.ListBackups(ctx, r)
 	initialized := errdefs.IsNotFound(err)
 	v := c.config.Store.View()
