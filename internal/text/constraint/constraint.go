@@ -139,8 +139,27 @@ func (c Constraint) Match(f Facts) bool {
 	if strings.EqualFold(c.key, "node.ip") {
 		return c.compareIP(f.IP)
 	}
+	// A host that replaces several nodes could meet no constraint that excludes one of them.
+	requiresHostname := strings.EqualFold(c.key, "node.hostname") && !c.negated
+	if requiresHostname && f.Replaces(c.value) {
+		return true
+	}
 	have, known := f.lookup(c.key)
 	return known && c.compare(have)
+}
+
+// ReplacesLabel is the node label that lists the hostnames of lost nodes, separated by commas. What requires one of
+// those hostnames may use the node.
+const ReplacesLabel = "shoal.replaces"
+
+// Replaces reports whether the node has taken the place of the one with a hostname.
+func (f Facts) Replaces(hostname string) bool {
+	for replaced := range strings.SplitSeq(f.NodeLabels[ReplacesLabel], ",") {
+		if replaced != "" && strings.EqualFold(replaced, hostname) {
+			return true
+		}
+	}
+	return false
 }
 
 // lookup returns the fact that a constraint key names.

@@ -104,7 +104,8 @@ func (c Constraint) matchSet(f Facts) bool {
 		return exists == (c.operator == opExists)
 	case opIn, opNotIn:
 		for value := range strings.SplitSeq(c.value, valueSeparator) {
-			if (Constraint{key: c.key, value: value}).Match(f) {
+			single := Constraint{key: c.key, value: value, negated: c.operator == opNotIn}
+			if single.Match(f) != single.negated {
 				return c.operator == opIn
 			}
 		}

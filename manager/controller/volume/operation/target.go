@@ -120,11 +120,12 @@ func (pl *Planner) target(ref string, d need) (*state.Node, error) {
 	})
 }
 
-// findTarget finds a node. Of several with one hostname, as after a reinstall, it takes the only ready one.
+// findTarget finds a node, or the one that has replaced it. Of several with one hostname, as after a reinstall, it takes the only ready one.
 func (pl *Planner) findTarget(ref string) (*state.Node, error) {
 	n, err := query.FindNode(pl.v, ref)
 	named := slices.DeleteFunc(slices.Collect(pl.v.Nodes()), func(n *state.Node) bool {
-		return !ready(n) || !strings.EqualFold(n.Description.Hostname, ref)
+		hasName := strings.EqualFold(n.Description.Hostname, ref) || n.Facts().Replaces(ref)
+		return !ready(n) || !hasName
 	})
 	if err != nil && len(named) == 1 {
 		return named[0], nil
