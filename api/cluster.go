@@ -30,6 +30,10 @@ type Swarm struct {
 	SwitchingEncryption bool `json:",omitempty"`
 	// AccessSuspended is set in a cluster that was restored. It is true until an admin confirms suspended credentials.
 	AccessSuspended *bool `json:",omitempty"`
+	// RestoredAt is when the state was last restored from a backup.
+	RestoredAt time.Time `json:",omitzero"`
+	// Rebuilding means that the state comes from a repository, and that its volumes have yet to be restored.
+	Rebuilding bool `json:",omitempty"`
 	// MeshPool is set if the routing mesh does not use the default pool.
 	MeshPool netip.Prefix `json:",omitzero"`
 }

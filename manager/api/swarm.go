@@ -25,6 +25,8 @@ func (a *API) inspectSwarm(w http.ResponseWriter, _ *http.Request, v *state.View
 	extended := api.Swarm{Swarm: out, Spec: query.PresentSpec(c, out.Spec), SwitchingEncryption: c.Transport.Step != c.Transport.Goal()}
 	if !c.RestoredAt.IsZero() {
 		extended.AccessSuspended = new(c.SuspendsAccess())
+		extended.RestoredAt = c.RestoredAt
+		extended.Rebuilding = c.Rebuilding
 	}
 	if pool := allocator.MeshPool(c); pool != allocator.DefaultMeshPool() {
 		extended.MeshPool = pool

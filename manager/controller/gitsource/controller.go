@@ -93,7 +93,9 @@ func expiryOf(s *state.GitSource) time.Time {
 
 // observe updates s, a copy.
 func observe(v *state.View, s *state.GitSource) {
-	s.Paused = pauseOf(v, s)
+	if reason := pauseOf(v, s); reason != duringRebuild {
+		s.Paused = reason
+	}
 	d := &s.Status.Deploy
 	current := query.Deref(v.Stack(s.Spec.Stack))
 	hasRecovered := d.Outcome == gitspec.Failed && s.Spec.Chart == "" && current.Revision == d.Revision && current.Phase == stackspec.Deployed

@@ -143,6 +143,7 @@ const (
 	pausedByUser  = "by a user"
 	stackRemoved  = "its stack was removed"
 	afterRecovery = "the cluster was restored or recovered"
+	duringRebuild = "until the rebuild has restored the volumes" // it is not stored
 )
 
 // PlanPause keeps a source from deploying. A deploy in progress continues.

@@ -21,6 +21,8 @@ func pauseOf(v *state.View, s *state.GitSource) string {
 	switch {
 	case s.Paused != "":
 		return s.Paused
+	case s.Epoch != v.Cluster().Era && v.Cluster().Rebuilding:
+		return duringRebuild
 	case s.Epoch != v.Cluster().Era:
 		return afterRecovery
 	case s.Status.Live.Hash != "" && isRemoved(v, s.Spec.Stack): // also by "docker stack rm"

@@ -30,7 +30,7 @@ func explainGate(v *state.View, t *state.Task, now time.Time, why *finding) bool
 	case wait.Reason == orchestrator.WaitRecreate:
 		why.Cause = "ready, waiting for all outdated tasks to stop, such as " + query.TaskName(v, wait.Task)
 	case wait.Reason == orchestrator.WaitRestore:
-		why.Cause = "ready, waiting for the rollback to restore the data of the stack"
+		why.Cause = "ready, waiting for the data of the stack to be restored"
 		why.fix("shoal volume operation ls")
 	case wait.Reason == orchestrator.WaitSnapshot:
 		why.Cause = "ready, " + cmp.Or(query.SnapshotWait(v, v.Service(t.ServiceID)), "waiting for the snapshot before the change, whose volume is busy")

@@ -208,6 +208,16 @@ func (m Mount) tracked(v *state.View) bool {
 
 // startsEmpty reports whether a task may continue on an empty volume instead of waiting.
 func (m Mount) startsEmpty(v *state.View, claim *state.VolumeClaim) bool {
+	return m.allowsEmpty(v, claim) && !v.Cluster().Rebuilding
+}
+
+// AllowsEmpty reports whether a service would replace a lost volume with an empty one, outside a rebuild.
+func AllowsEmpty(v *state.View, p *state.PersistentVolume) bool {
+	allows := func(m Mount) bool { return m.Source == p.Name && m.allowsEmpty(v, v.ClaimOf(p)) }
+	return slices.ContainsFunc(Services(v, p), func(s *state.Service) bool { return slices.ContainsFunc(DataMounts(v, &s.Spec), allows) })
+}
+
+func (m Mount) allowsEmpty(v *state.View, claim *state.VolumeClaim) bool {
 	if claim != nil && claim.Spec.Failover != nil {
 		return false
 	}
@@ -215,7 +225,7 @@ func (m Mount) startsEmpty(v *state.View, claim *state.VolumeClaim) bool {
 	if claim != nil {
 		policy = cmp.Or(claim.Spec.OnNodeLoss, policy)
 	}
-	return cmp.Or(policy, v.Cluster().OnNodeLoss) == volumespec.Empty && !v.Cluster().Rebuilding
+	return cmp.Or(policy, v.Cluster().OnNodeLoss) == volumespec.Empty
 }
 
 // StartsEmpty reports whether a task of a volume would continue on an empty one if its node were down.

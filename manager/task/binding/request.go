@@ -121,6 +121,9 @@ func (r *Request) borrowReplica() {
 func (r *Request) Slot() string { return slotKey(r.spec, r.slot) }
 
 func (r *Request) resolve(m Mount) (need, *Conflict) {
+	if c := r.awaitOrphan(m); c != nil {
+		return need{Mount: m, name: m.Source}, c
+	}
 	if group, ok := strings.CutPrefix(m.Source, groupPrefix); ok && m.Cluster {
 		return r.resolveGroup(m, group)
 	}

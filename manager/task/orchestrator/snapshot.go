@@ -43,7 +43,7 @@ func (p *planner) awaitPrecopy(_ *slot, next *state.Task) Wait {
 	return p.waitForData(next, WaitSnapshot, change != nil && change.KeepsPrevious(next))
 }
 
-// awaitRestore waits while a rollback restores the data of the stack.
+// awaitRestore waits while a rollback or a rebuild restores the data of the stack.
 func (p *planner) awaitRestore(_ *slot, t *state.Task) Wait {
 	return p.waitForData(t, WaitRestore, safeguard.IsStackRestoring(p.view, p.svc))
 }

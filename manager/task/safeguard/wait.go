@@ -50,8 +50,27 @@ func (c *Change) AwaitsStop(t *state.Task, volumes []*state.PersistentVolume) bo
 	return !c.IsJob
 }
 
-// IsStackRestoring reports whether s waits for the data of its stack's rollback. The restore may need a CSI driver.
+// IsStackRestoring reports whether s waits for the data of its stack, in a rollback or a rebuild. The restore may need a CSI driver.
 func IsStackRestoring(v *state.View, s *state.Service) bool {
-	stack := v.Stack(s.Spec.Labels[stackspec.Label])
-	return stack != nil && stack.Restore != nil && v.CSIOf(s.ID, s.Revision) == nil
+	name := s.Spec.Labels[stackspec.Label]
+	stack := v.Stack(name)
+	isRollingBack := stack != nil && stack.Restore != nil
+	return (isRollingBack || awaitsRebuild(v, name)) && v.CSIOf(s.ID, s.Revision) == nil
+}
+
+// awaitsRebuild reports whether a rebuild has yet to restore a volume of a stack. Its other services would fail
+// meanwhile, or start before a migration that has to run again.
+func awaitsRebuild(v *state.View, stack string) bool {
+	if c := v.Cluster(); c == nil || !c.Rebuilding {
+		return false
+	}
+	for s := range v.ServicesOfStack(stack) {
+		for _, p := range binding.WrittenBy(v, &s.Spec) {
+			isAway := p.Location.Driver.Local() && binding.Away(v.Node(p.Location.NodeID))
+			if isAway && (p.Operation != "" || !p.BackupAt.IsZero()) {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -88,7 +88,7 @@ type session struct {
 
 func (c *Controller) clusterStep(ctx context.Context, op *state.VolumeOperation) (r volumerpc.Result, _ error) {
 	if op.Step == stepRestores {
-		return c.awaitRestores(ctx, op.Result)
+		return c.awaitRestores(ctx, op)
 	}
 	repository, err := credentials(c.config.Store.View(), *op.Repository)
 	if err != nil {

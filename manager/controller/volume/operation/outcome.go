@@ -47,10 +47,8 @@ func originOf(v *state.View, op *state.VolumeOperation, index int, g volumerpc.G
 
 // planOutcome releases the volumes of an operation that ends, and updates the records of backups.
 func planOutcome(v *state.View, op *state.VolumeOperation, now time.Time) []state.Change {
-	if op.Type == typeRebuild && op.Error == "" {
-		cluster := *v.Cluster()
-		cluster.Rebuilding = false
-		return []state.Change{state.Put(&cluster)}
+	if op.Type == typeRebuild {
+		return planRebuildEnd(v, op)
 	}
 	changes := append(planKnown(v, op), planReplacedFiles(v, op, now)...)
 	for i := range op.Parts {

@@ -144,6 +144,9 @@ func planSwitch(v *state.View, op *state.VolumeOperation, part state.VolumePart,
 	to.Size = max(to.Size, p.Location.Size)
 	next, trashed := binding.Replace(p, to, hostname, binding.DeriveID("trash", op.ID, p.ID), reason, deleteAt)
 	next.Growing = to.Traits().Preallocated && to.Size > part.To.Size
+	if op.Type == typeRestore && binding.IsOrphan(v, p) && !binding.HasCopyOn(v, p, part.To.NodeID) {
+		next = binding.Reassigned(next, part.To.NodeID)
+	}
 	release(next)
 	next.Backups.DataID = cmp.Or(part.DataID, next.Backups.DataID)
 	if op.Failover {

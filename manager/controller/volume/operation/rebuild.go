@@ -3,6 +3,7 @@ package operation
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -77,6 +78,8 @@ func (c *Controller) ReadRepositories(ctx context.Context, pl *Planner) (listing
 	if len(listings) == 0 {
 		return nil, apierr.Conflict(`the cluster has no repository; add it with "shoal volume repository create"`)
 	}
+	c.await(ctx, time.Now().Add(storageReportWait), haveAllReported)
+	pl.v = c.config.Store.View()
 	var wg sync.WaitGroup
 	for i := range listings {
 		wg.Go(func() {
@@ -92,23 +95,41 @@ func (c *Controller) ReadRepositories(ctx context.Context, pl *Planner) (listing
 	return nil, listings[0].err
 }
 
+// storageReportWait is how long a node that has just joined may take to report its storage. Without that, it gets no volume.
+const storageReportWait = 15 * time.Second
+
+func haveAllReported(v *state.View) bool {
+	for n := range v.Nodes() {
+		if ready(n) && binding.HasAgent(n) && !v.HasReported(n.ID) {
+			return false
+		}
+	}
+	return true
+}
+
 // isLost reports whether a volume's data is gone. That of a node that is only down is not.
 func isLost(v *state.View, p *state.PersistentVolume) bool {
 	l := p.Location
 	gone := p.Phase == volumespec.Lost || l.ID != "" && l.Driver.Local() && v.Node(l.NodeID) == nil
-	return gone && p.Live() && !id.Valid(p.Replica) // a global service never returns to the volume of a removed node
+	return gone && p.Live() && !id.Valid(p.Replica) && !binding.IsOrphan(v, p)
 }
 
 // RestoreLost plans to restore the built images, and each lost volume from its newest backup.
 // A volume that cannot be restored gets a failed operation, and does not keep the others waiting.
 func (pl *Planner) RestoreLost(listings []Listing) []*state.VolumeOperation {
+	var notes string
 	for p := range pl.v.PersistentVolumes("") {
 		isPlanned := slices.ContainsFunc(pl.planned, func(op *state.VolumeOperation) bool { return op.HasVolume(p.ID) })
-		if !isLost(pl.v, p) || p.Operation != "" || isPlanned {
+		if p.Operation != "" || isPlanned {
+			continue
+		}
+		if !isLost(pl.v, p) {
+			notes += pl.restoreOrphan(p, listings)
 			continue
 		}
 		backup, err := newestBackup(pl.v, p, listings)
 		if errdefs.IsNotFound(err) && p.BackupAt.IsZero() {
+			notes += pl.emptyCache(p)
 			continue
 		}
 		if err == nil {
@@ -122,8 +143,39 @@ func (pl *Planner) RestoreLost(listings []Listing) []*state.VolumeOperation {
 	if r != nil {
 		pl.start(&state.VolumeOperation{Type: typeImages, Repository: r}, nil)
 	}
-	pl.start(&state.VolumeOperation{Type: typeRebuild, Result: unknownVolumes(pl.v, listings, stateAt)}, nil)
+	notes += pl.rerunJobs() + unknownVolumes(pl.v, listings, stateAt)
+	pl.start(&state.VolumeOperation{Type: typeRebuild, Result: notes}, nil)
 	return pl.planned
+}
+
+// restoreOrphan gives the data that a global service had on a lost node to the node that replaces it in a rebuild.
+func (pl *Planner) restoreOrphan(p *state.PersistentVolume, listings []Listing) (warning string) {
+	isLocal := p.Live() && p.Location.Driver.Local()
+	if !pl.v.Cluster().Rebuilding || !isLocal || !binding.IsOrphan(pl.v, p) || p.BackupAt.IsZero() {
+		return ""
+	}
+	backup, err := newestBackup(pl.v, p, listings)
+	if err == nil {
+		err = pl.restoreOnReplacement(p, backup)
+	}
+	if err != nil {
+		return fmt.Sprintf("; warning: did not restore volume %s of a global service: %v", pl.ref(p), err)
+	}
+	return ""
+}
+
+func (pl *Planner) restoreOnReplacement(p *state.PersistentVolume, backup Located) error {
+	n, _ := pl.findTarget(p.Hostname)
+	isArriving := func(other *state.PersistentVolume) bool { return other.Name == p.Name }
+	if n == nil || binding.HasCopyOn(pl.v, p, n.ID) || slices.ContainsFunc(pl.arriving(n.ID), isArriving) {
+		return errors.New("no node is left for it")
+	}
+	if err := pl.checkUnattended(p, backup); err != nil {
+		return err
+	}
+	request := volumespec.Restore{Repository: &volumespec.Repository{Name: backup.Repository.Name}, Node: n.ID}
+	_, err := pl.Restore(pl.ref(p), request, backup.Found)
+	return err
 }
 
 // unknownVolumes warns of the volumes that were created and backed up after the last backup of the state.
@@ -277,26 +329,4 @@ func strandedVolumes(v *state.View) string {
 		}
 	}
 	return warnings.String()
-}
-
-// awaitRestores fails if a volume that has a backup is still lost when all restores have ended.
-func (c *Controller) awaitRestores(ctx context.Context, warnings string) (r volumerpc.Result, _ error) {
-	restores := func(op *state.VolumeOperation) bool { return op.Type == typeRestore }
-	c.await(ctx, time.Time{}, func(v *state.View) bool { return !slices.ContainsFunc((&Planner{v: v}).inProgress(), restores) })
-	v := c.config.Store.View()
-	r.Note = "backup schedules are active" + warnings + strandedVolumes(v)
-	for p := range v.PersistentVolumes("") {
-		if !isLost(v, p) {
-			continue
-		}
-		ref := query.VolumeRef(v, p)
-		if !p.BackupAt.IsZero() || slices.ContainsFunc(slices.Collect(v.OperationsOfVolume(p.ID)), restores) {
-			return r, fmt.Errorf(`volume %s is still lost; restore it, or give it up with "shoal volume rebind %[1]s --empty", `+
-				`and run "shoal volume restore-lost" again`, ref)
-		}
-		if len(users(v, p)) > 0 {
-			r.Note += fmt.Sprintf(`; warning: volume %s has no backup, "shoal volume rebind %[1]s --empty" gives it up`, ref)
-		}
-	}
-	return r, nil
 }

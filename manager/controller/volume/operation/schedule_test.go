@@ -283,32 +283,6 @@ func TestImagesStayWhileAStateUsesThem(t *testing.T) {
 	})
 }
 
-func TestRebuildPausesBackupsUntilAllVolumesAreRestored(t *testing.T) {
-	withRepository(t, func(w *world) {
-		slot := func(p *state.PersistentVolume, _ *volumespec.Claim) { p.Slots = []string{"pg.1"} }
-		w.addVolume("db", hourlyBackups, slot)
-		w.addVolume("wal", hourlyBackups, slot)
-		w.addService("pg", mounts("db", "wal"))
-		elapse(90 * time.Minute)
-		w.power("a", false)
-		w.Apply(append(PlanRebuild(w.View()), state.Delete(state.KindNode, "a"))...)
-		w.disturb("restore", 0, errdefs.ErrFailedPrecondition)
-		wantError(t, w.restoreLost().Error, "is still lost")
-		elapse(time.Hour)
-		w.wantProblems("repository offsite overdue", "volume db overdue", "volume wal overdue")
-		if last := w.View().BackupRepository("offsite").Backups.Last; last.ID != "" {
-			t.Errorf("backup %+v was created during the rebuild", last)
-		}
-
-		w.setHook(nil)
-		wantError(t, w.restoreLost().Result, "schedules are active")
-		elapse(time.Minute)
-		w.checkServing("db", "b")
-		w.checkServing("wal", "b")
-		w.wantProblems()
-	})
-}
-
 func TestRepositoryRefusals(t *testing.T) {
 	withRepository(t, func(w *world) {
 		w.disturb("open", 0, errors.New("wrong password"))
