@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"shoal/api/client"
@@ -49,27 +48,21 @@ func (s *Shell) ConfirmNode(action string) error {
 	return errors.New("nothing was changed: select another node with --host ssh://USER@HOST")
 }
 
-// ConfirmLocal asks before a client of a stored cluster starts a daemon of its own. A script continues if that daemon has an engine.
-func (s *Shell) ConfirmLocal(action, engine string) error {
+// ConfirmLocal asks before a client of a stored cluster starts a daemon of its own. A script must name the host.
+func (s *Shell) ConfirmLocal(action string) error {
 	if hasLocalDaemon() {
 		return nil
 	}
-	return s.confirmNewDaemon(action, engine)
+	return s.confirmNewDaemon(action)
 }
 
-func (s *Shell) confirmNewDaemon(action, engine string) error {
+func (s *Shell) confirmNewDaemon(action string) error {
 	isNamed := s.Host.Addr != "" || s.Host.context != "" || s.Getenv("SHOAL_HOST") != ""
 	store, _ := contexts.Load(s.ConfigDir()) // a damaged file offers no cluster
 	if isNamed || store.Current() == nil {
 		return nil
 	}
-	socket := Host{Addr: engine}.Socket()
-	_, err := os.Stat(socket)
-	isConfirmed := socket == "" || err == nil
-	if s.mayPrompt() {
-		isConfirmed = s.Confirm(fmt.Sprintf("This computer will %s. Continue?", action))
-	}
-	if isConfirmed {
+	if s.mayPrompt() && s.Confirm(fmt.Sprintf("This computer will %s. Continue?", action)) {
 		return nil
 	}
 	return fmt.Errorf("nothing was changed, because this computer would %s: select a node with --host ssh://USER@HOST, "+

@@ -49,23 +49,20 @@ func TestAnnouncement(t *testing.T) {
 }
 
 func TestScriptStartsNoDaemonOnALaptop(t *testing.T) {
-	present := "unix://" + t.TempDir()
-	missing := present + "/docker.sock"
 	for _, c := range []struct {
-		stored, variable, engine string
-		flags                    Host
-		isRefused                bool
+		stored, variable string
+		flags            Host
+		isRefused        bool
 	}{
-		{stored: "prod", engine: missing, isRefused: true},
-		{stored: "prod", engine: present},
-		{stored: "prod", engine: missing, flags: Host{Addr: "ssh://new"}},
-		{stored: "prod", engine: missing, flags: Host{context: "prod"}},
-		{stored: "prod", engine: missing, variable: "SHOAL_HOST=ssh://new"},
-		{engine: missing},
+		{stored: "prod", isRefused: true},
+		{stored: "prod", flags: Host{Addr: "ssh://new"}},
+		{stored: "prod", flags: Host{context: "prod"}},
+		{stored: "prod", variable: "SHOAL_HOST=ssh://new"},
+		{},
 	} {
 		s := shellWith(t, c.stored, c.variable)
 		s.Host = c.flags
-		if err := s.confirmNewDaemon("become a manager", c.engine); (err != nil) != c.isRefused {
+		if err := s.confirmNewDaemon("become a manager"); (err != nil) != c.isRefused {
 			t.Errorf("%+v: got %v", c, err)
 		}
 	}

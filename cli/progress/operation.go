@@ -57,11 +57,18 @@ func WaitOperations(ctx context.Context, s *command.Shell, api *client.Client, w
 	return printResults(s, operations)
 }
 
+// FailedOperationError is the error of an operation that has ended.
+type FailedOperationError struct{ volumespec.Operation }
+
+func (e FailedOperationError) Error() string {
+	return title(e.Operation) + " failed: " + e.Operation.Error
+}
+
 func printResults(s *command.Shell, operations []volumespec.Operation) error {
 	var errs []error
 	for _, o := range operations {
 		if o.Error != "" {
-			errs = append(errs, fmt.Errorf("%s failed: %s", title(o), o.Error))
+			errs = append(errs, FailedOperationError{o})
 			continue
 		}
 		line := cmp.Or(o.Result, title(o)+" finished")

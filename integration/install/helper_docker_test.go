@@ -20,7 +20,7 @@ func loadWeb(t *testing.T, l *lab.Lab) {
 
 // shell runs scripts on one host, and returns their standard output and standard error.
 type shell struct {
-	t   *testing.T
+	t   testing.TB
 	run func(script string) (string, error)
 }
 

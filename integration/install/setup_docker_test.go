@@ -53,7 +53,7 @@ func (s server) boot(ctx context.Context, h *lab.Host, key string, image []byte)
 }
 
 // rent boots the servers. sshConfig is added to the laptop's ~/.ssh/config.
-func rent(t *testing.T, servers []server, sshConfig func(*lab.Lab) string) *rented {
+func rent(t testing.TB, servers []server, sshConfig func(*lab.Lab) string) *rented {
 	t.Helper()
 	ctx := t.Context()
 	n := len(servers)

@@ -52,6 +52,11 @@ var journeySteps = []struct {
 	{name: "PushLine", take: (*journey).pushLine},
 	{name: "RemoveColleague", take: (*journey).removeColleague},
 	{name: "ChangeSource", take: (*journey).changeSource},
+	{name: "SetUpBackups", take: (*journey).setUpBackups},
+	{name: "MigrateAfterBackup", take: (*journey).migrateAfterBackup},
+	{name: "LoseAllHosts", take: (*journey).loseAllHosts},
+	{name: "Rebuild", take: (*journey).rebuild},
+	{name: "OldHostsReturn", take: (*journey).returnOldHosts},
 }
 
 // TestJourney follows the README with examples/shop.

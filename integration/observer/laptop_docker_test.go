@@ -32,6 +32,9 @@ const sshPort = 22
 type journey struct {
 	laptop lab.Laptop
 	hosts  []*lab.Host
+	// spare is rented when all hosts are lost, and is then the only one in hosts.
+	spare *lab.Host
+	lost  []*lab.Host
 
 	// These are on the internet.
 	authority         *acmetest.Authority
@@ -39,6 +42,7 @@ type journey struct {
 	repository        harness.Repository
 	gitURL, gitCAFile string
 	webhook           *slowWebhook
+	s3URL             string
 
 	shop    *catalog
 	version int // of the shop's code on the laptop
@@ -46,11 +50,11 @@ type journey struct {
 
 func newJourney(t *testing.T, hostCount int) *journey {
 	t.Helper()
-	l := lab.ForTest(t, lab.Config{Hosts: hostCount + 1, NoEngines: true, PerHost: make([]lab.HostConfig, hostCount+1)})
+	l := lab.ForTest(t, lab.Config{Hosts: hostCount + 2, NoEngines: true, PerHost: make([]lab.HostConfig, hostCount+2)})
 	laptop, err := lab.NewLaptop(t.Context(), l.Host(hostCount+1))
 	harness.Must(t, err)
 	j := &journey{
-		laptop: laptop, hosts: l.Hosts()[:hostCount], roots: x509.NewCertPool(),
+		laptop: laptop, hosts: l.Hosts()[:hostCount], spare: l.Host(hostCount + 2), roots: x509.NewCertPool(),
 		repository: harness.NewRepository(t), webhook: startSlowWebhook(t, l), version: 1,
 	}
 	entry := l.Host(hostCount).Addr // in DNS for all names
@@ -70,6 +74,7 @@ func newJourney(t *testing.T, hostCount int) *journey {
 	})
 	j.roots.AppendCertsFromPEM(j.authority.Root)
 	j.gitURL, j.gitCAFile = (&harness.Site{Lab: l}).ServeTLS(t, j.repository.Handler(t, ""))
+	j.s3URL, _ = (&harness.Site{Lab: l}).StartS3(t)
 	j.shop = newCatalog(t, shopDomain, j.roots)
 	return j
 }

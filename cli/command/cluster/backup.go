@@ -166,14 +166,15 @@ func RestoreCommand(s *command.Shell) *command.Command {
 		Name: "restore", OnNode: true, Operands: "[OPTIONS] FILE|-", Short: "Restore a cluster from a backup, with this node as the only manager",
 		Long: "Run on a host that is not in a cluster, on the cluster's only manager, or on a manager that has lost quorum.\n" +
 			"Other managers in the backup become workers. Containers keep running and workers reconnect automatically.\n" +
-			"With --repo instead of FILE, the state comes from a repository, and 'shoal volume restore-lost' completes the rebuild.",
-		Flags: f, Min: 0, Max: 1,
+			"With --from or --repo instead of FILE, the state comes from a repository, and 'shoal volume restore-lost' completes the\n" +
+			"rebuild. 'shoal cluster create --from' does all of that over SSH.",
+		Flags: f, Min: 0, Max: 1, Reports: true,
 		Run: func(ctx context.Context, args []string) error {
 			switch {
 			case len(args) == 1 && source == rebuildFlags{}:
 				return runRestore(ctx, s, args[0], keyFile, d, f)
-			case len(args) == 1 || source.url == "":
-				return errors.New("specify either FILE, or --repo with --password-file")
+			case len(args) == 1 || (source.url == "") == (source.recoveryFile == ""):
+				return errors.New("specify one of FILE, --from, and --repo with --password-file")
 			}
 			return source.run(ctx, s, keyFile, d, f)
 		},
@@ -182,7 +183,7 @@ func RestoreCommand(s *command.Shell) *command.Command {
 
 // connectToRestore connects to the node that becomes the only manager, and starts its daemon if necessary.
 func connectToRestore(ctx context.Context, s *command.Shell, d daemonFlags, f *command.Flags) (*client.Client, error) {
-	if err := s.ConfirmLocal("become the only manager of the cluster", d.effectiveEngine(f)); err != nil {
+	if err := s.ConfirmLocal("become the only manager of the cluster"); err != nil {
 		return nil, err
 	}
 	if err := ensureDaemon(ctx, s, d, f); err != nil {

@@ -29,16 +29,6 @@ func loadConfig(path string, f *command.Flags) error {
 	return applyConfig(path, data, f)
 }
 
-// effectiveEngine returns the engine of a daemon that is started with these flags.
-func (d *daemonFlags) effectiveEngine(f *command.Flags) string {
-	if f.Changed("engine") {
-		return d.engine
-	}
-	configured, configFlags := newDaemonFlags()
-	_ = loadConfig(defaultConfigFile, configFlags) // starting the daemon reports the error
-	return configured.engine
-}
-
 func readConfig(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -10,13 +10,16 @@ import (
 	"shoal/api"
 	"shoal/api/client"
 	"shoal/cli/command"
+	"shoal/cli/load/recovery"
 	"shoal/cli/workflow/provision"
 )
 
 const createHelp = `Logs in with your ssh command, as root or with sudo. Checks all hosts and prints a plan. Then installs Docker, rsync,
 restic and shoal where they are missing, opens shoal's ports in the hosts' firewalls, forms the cluster, tests its
 network and ports 80 and 443, and makes it the default of this user's commands.
-A host that the others cannot reach becomes a worker. After a failure, run the same command again to continue.`
+A host that the others cannot reach becomes a worker. After a failure, run the same command again to continue.
+With --from, it rebuilds a cluster that has lost its hosts: the state, images and volumes return from the backups, on
+any number of hosts with any names.`
 
 const upgradeHelp = `Installs this program, or --binary, over SSH: on the managers with the leader last, and then on the workers.
 Containers keep running. The next node follows when 'shoal status' passes, and the first problem stops the run.
@@ -26,7 +29,7 @@ Run it with --dry-run first, which also prints the upgrade notes that apply to t
 
 func clusterCreateCommand(s *command.Shell) *command.Command {
 	var setup provision.Setup
-	var managers string
+	var managers, from, backup string
 	f := &command.Flags{}
 	setup.AddFlags(f)
 	s.AddContextName(f)
@@ -39,6 +42,8 @@ func clusterCreateCommand(s *command.Shell) *command.Command {
 	}, "address", "acme-email", "Order certificates with this contact, and accept the authority's terms")
 	f.Choice(&setup.Encrypt, "encrypt", "Traffic between nodes to encrypt", api.EncryptAll, api.EncryptNone).Def(api.EncryptAll)
 	f.Choice(&managers, "managers", "Number of managers", "1", "3", "5").Def("3 from three hosts, 5 from seven")
+	f.Text(&from, "from", "Rebuild a lost cluster from the recovery file of 'shoal backup setup', or - for standard input")
+	f.Text(&backup, "backup", "ID of the backup of the state to rebuild from").Def("the newest")
 	return &command.Command{
 		Name: "create", Operands: "[OPTIONS] [USER@]HOST[:PORT]...", Short: "Create a cluster on hosts that you reach with SSH",
 		Long: createHelp, Flags: f, Min: 1, Max: -1,
@@ -47,7 +52,19 @@ func clusterCreateCommand(s *command.Shell) *command.Command {
 				return errors.New("--host and --context select an existing cluster: omit them, or use 'shoal node add'")
 			}
 			setup.Roles.Managers, _ = strconv.Atoi(managers) // 0 without the flag
-			return provision.Create(ctx, s, setup, hosts)
+			switch {
+			case from == "" && backup != "":
+				return errors.New("--backup requires --from")
+			case from == "":
+				return provision.Create(ctx, s, setup, hosts)
+			case f.Changed("encrypt"):
+				return errors.New("a rebuilt cluster keeps its encryption: omit --encrypt, and change it afterwards with 'shoal update --encrypt'")
+			}
+			file, err := recovery.Read(from, s.In)
+			if err != nil {
+				return err
+			}
+			return provision.Rebuild(ctx, s, setup, provision.Source{File: file, Backup: backup}, hosts)
 		},
 	}
 }

@@ -24,8 +24,6 @@ func runPreflight(context.Context, *command.Shell, string, string, string) error
 	return errors.New("'shoal preflight' requires Linux; run it on the host that will join the cluster")
 }
 
-func (d *daemonFlags) effectiveEngine(*command.Flags) string { return d.engine }
-
 // ensureDaemon accepts a remote daemon, including one behind a forwarded socket.
 func ensureDaemon(_ context.Context, s *command.Shell, _ daemonFlags, f *command.Flags) error {
 	h, err := s.ResolveNode()

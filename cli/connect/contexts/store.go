@@ -94,6 +94,19 @@ func (s *Store) insert(c Context) Context {
 	return c
 }
 
+// Move replaces the hosts of the contexts that reach a cluster over SSH.
+func (s *Store) Move(clusterID, address string) {
+	for i, c := range s.file.Contexts {
+		if c.ClusterID != clusterID || c.Includes(address) && c.Node == address {
+			continue
+		}
+		moved := OverSSH(address)
+		moved.Name = c.Name
+		moved.ClusterID = clusterID
+		s.file.Contexts[i] = moved
+	}
+}
+
 // Use selects a context, or none for Default.
 func (s *Store) Use(name string) error {
 	c := s.Find(name)

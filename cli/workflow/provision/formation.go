@@ -24,6 +24,9 @@ import (
 type formation struct {
 	*run
 	setup Setup
+	// source is set in a rebuild, and failedRestores has what that could not restore.
+	source         *Source
+	failedRestores error
 	// manager is nil, and members is empty, until the cluster exists.
 	manager     *client.Client
 	members     []plan.Member
@@ -150,7 +153,11 @@ func (f *formation) apply(ctx context.Context) error {
 	}
 	if f.manager == nil {
 		first := f.firstManager()
-		if err := f.found(ctx, first); err != nil {
+		create := f.found
+		if f.source != nil {
+			create = f.restoreState
+		}
+		if err := create(ctx, first); err != nil {
 			return first.wrap(err)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api"
 	"shoal/api/client"
 	"shoal/cli/connect/remote"
 	"shoal/cli/workflow/provision/plan"
@@ -183,15 +182,20 @@ func planHosts(hosts []*host) []plan.Host {
 	return planned
 }
 
+// listMembers omits the nodes that have left. A host whose join was refused is one, and must be free to join in the next run.
 func listMembers(ctx context.Context, manager *client.Client) ([]plan.Member, error) {
+	members, err := listAllMembers(ctx, manager)
+	return slices.DeleteFunc(members, func(m plan.Member) bool { return m.Left }), err
+}
+
+func listAllMembers(ctx context.Context, manager *client.Client) ([]plan.Member, error) {
 	nodes, err := manager.ListNodes(ctx, swarm.NodeListOptions{})
-	// A host whose join was refused has left again, and must be free to join in the next run.
-	nodes = slices.DeleteFunc(nodes, func(n api.Node) bool { return n.Left })
 	members := make([]plan.Member, len(nodes))
 	for i, n := range nodes {
 		m := plan.Member{
 			ID: n.ID, Hostname: n.Description.Hostname, Labels: n.Spec.Labels,
 			Manager: n.Spec.Role == swarm.NodeRoleManager, Ready: n.Status.State == swarm.NodeStateReady,
+			Down: n.Status.State == swarm.NodeStateDown, Left: n.Left, CreatedAt: n.CreatedAt, Taints: n.Taints,
 		}
 		if !n.ViaTunnel {
 			m.Addr, _ = netip.ParseAddr(n.Status.Addr) // a node that has never connected has none

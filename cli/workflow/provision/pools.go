@@ -11,6 +11,9 @@ import (
 
 // fitPools chooses the address pools of a new cluster, or compares the hosts with those of an existing one.
 func (f *formation) fitPools(ctx context.Context, hosts []*host) (_ []plan.Problem, err error) {
+	if f.manager == nil && f.source != nil { // they are in the backup, and the diagnosis compares them
+		return nil, nil
+	}
 	if f.manager == nil {
 		f.pools, err = plan.ChoosePools(planHosts(hosts))
 		return nil, err

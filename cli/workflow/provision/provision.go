@@ -183,7 +183,7 @@ func stopped(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return &command.ExitError{Code: command.CodeInterrupted, Err: errors.New("interrupted: run the same command again to continue")}
 	}
-	if errors.Is(err, errDiagnosis) { // nothing is left to continue
+	if errors.Is(err, errDiagnosis) || errors.Is(err, errIncomplete) { // nothing is left to continue
 		return &command.ExitError{Code: 1, Err: err}
 	}
 	code := 1

@@ -29,7 +29,10 @@ func (f *formation) printPlan() {
 			fmt.Fprintf(out, "    %s\n", step)
 		}
 	}
-	if f.manager == nil {
+	if f.source != nil {
+		fmt.Fprintf(out, "  Restore the state, images and volumes of cluster %s from %s\n", f.source.Cluster, f.source.Repository)
+		fmt.Fprintln(out, "  Remove its nodes that do not reconnect, and give their labels to these hosts")
+	} else if f.manager == nil {
 		fmt.Fprintf(out, "  Encryption of traffic between nodes: %s\n", f.encryption())
 		fmt.Fprintf(out, "  Address pools: %s for networks, %s for the routing mesh\n", f.pools.Networks, f.pools.Mesh)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/api/schedspec"
 	"shoal/cli/connect/remote"
 	"shoal/internal/docker/platform"
 )
@@ -52,9 +53,12 @@ type SSH struct {
 type Member struct {
 	ID, Hostname           string
 	Manager, Leader, Ready bool
+	Down, Left             bool
+	CreatedAt              time.Time
 	// Addr is invalid if the node accepts no connections.
 	Addr   netip.Addr
 	Labels map[string]string
+	Taints []schedspec.Taint
 }
 
 // Facts are what a script has found on a host.
