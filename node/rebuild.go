@@ -15,6 +15,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
+	"shoal/internal/id"
 	"shoal/manager/controller/ca"
 	"shoal/manager/controller/volume/operation"
 	"shoal/raftstore"
@@ -62,6 +63,9 @@ func (n *Node) handleRebuild(w http.ResponseWriter, r *http.Request) (used volum
 	if err := draft.Add(operation.PlanRebuild(backup)); err != nil {
 		return used, err
 	}
+	if err := operation.UseRebuildAccess(draft, accessOf(r.Context(), in, repository, used), id.New(), time.Now()); err != nil {
+		return used, err
+	}
 	before := func(ctx context.Context, now time.Time) error {
 		return n.startGeneration(ctx, repository, history, used, now)
 	}
@@ -103,13 +107,30 @@ func checkNotContinued(used volumespec.Backup, states []volumerpc.Entry) error {
 	return nil
 }
 
+func accessOf(ctx context.Context, in volumespec.Rebuild, given volumerpc.Repository, used volumespec.Backup) operation.RebuildAccess {
+	password, _ := passwordOf(in) // repositoryOf has checked it
+	opens := func(stored volumerpc.Repository) bool {
+		if stored.Password == given.Password && slices.Equal(stored.Env, given.Env) {
+			return true
+		}
+		_, err := volume.ReadCatalog(ctx, stored)
+		return err == nil
+	}
+	return operation.RebuildAccess{URL: in.URL, Password: password, Credentials: in.Credentials, Series: used.ScheduleID, Opens: opens}
+}
+
+func passwordOf(in volumespec.Rebuild) ([]byte, error) {
+	if in.PasswordBase64 == "" {
+		return []byte(in.Password), nil
+	}
+	return base64.StdEncoding.DecodeString(in.PasswordBase64)
+}
+
 func repositoryOf(in volumespec.Rebuild) (r volumerpc.Repository, err error) {
 	r.URL = in.URL
-	password := []byte(in.Password)
-	if in.PasswordBase64 != "" {
-		if password, err = base64.StdEncoding.DecodeString(in.PasswordBase64); err != nil {
-			return r, apierr.Invalid("invalid PasswordBase64: expected base64")
-		}
+	password, err := passwordOf(in)
+	if err != nil {
+		return r, apierr.Invalid("invalid PasswordBase64: expected base64")
 	}
 	if err := r.SetPassword(password, "the password"); err != nil {
 		return r, err

@@ -74,7 +74,7 @@ func TestRebuildIsKilledAtEachStep(t *testing.T) {
 
 	const rebuild = "shoal cluster create --from shoal-recovery.yaml root@h3 root@h4 root@h5"
 	r.laptop.fails("shoal cluster create --from shoal-recovery.yaml root@h1", "is still a manager of this cluster")
-	r.laptop.fails("mv $DOCKER_CONFIG/shoal-login.json saved; "+rebuild, "still responds")
+	r.laptop.fails("mv $DOCKER_CONFIG/shoal-login.json saved; "+rebuild, "the old cluster still runs")
 	r.laptop.succeeds("mv saved $DOCKER_CONFIG/shoal-login.json")
 	harness.Must(t, r.Host(1).PowerOff())
 	harness.Must(t, r.Host(2).PowerOff())

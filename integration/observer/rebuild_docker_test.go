@@ -69,8 +69,8 @@ func (j *journey) returnOldHosts(t *testing.T) {
 	}
 	const old = "shoal --host ssh://root@h1 "
 	j.run(t, "until "+old+"node ls; do sleep 1; done")
-	j.run(t, "! "+old+"backup", "was rebuilt")
-	j.run(t, "until "+old+"problems | grep 'was rebuilt'; do sleep 1; done")
+	j.run(t, "! "+old+"backup", "a copy of this cluster")
+	j.run(t, "until "+old+"problems | grep 'a copy of this cluster'; do sleep 1; done")
 	if after := j.run(t, listBackups+j.databaseVolume()); after != before {
 		t.Errorf("the backups were\n%sand are now\n%s", before, after)
 	}

@@ -29,6 +29,7 @@ type File struct {
 // Rebuild returns the request that restores the newest state in the repository.
 func (f File) Rebuild() volumespec.Rebuild {
 	return volumespec.Rebuild{
+		Cluster:        f.Cluster,
 		URL:            f.Repository,
 		Password:       f.Password,
 		PasswordBase64: base64.StdEncoding.EncodeToString([]byte(f.Password)),

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"shoal/api/volumespec"
 	"shoal/core/taskstate"
+	"shoal/core/volumerpc"
 	"shoal/internal/id"
 	"shoal/internal/text/constraint"
 	"shoal/manager/task/safeguard"
@@ -155,4 +157,29 @@ func TestRebuildResumesGitSources(t *testing.T) {
 			t.Errorf("the source has the epoch %d", got)
 		}
 	})
+}
+
+func TestRebuildUsesTheRepositoryThatItWasGiven(t *testing.T) {
+	const keys = "AWS_ACCESS_KEY_ID=new"
+	for name, c := range map[string]struct {
+		url          string
+		oldKeysWork  bool
+		wantsNewKeys bool
+	}{
+		"same keys":    {offsite().URL, true, false},
+		"rotated keys": {offsite().URL, false, true},
+		"a copy":       {"s3:copy.invalid/bucket", true, true},
+	} {
+		withRepository(t, func(w *world) {
+			draft := state.NewDraft(w.View())
+			access := RebuildAccess{URL: c.url, Password: []byte("hunter2\n"), Credentials: keys, Opens: func(volumerpc.Repository) bool { return c.oldKeysWork }}
+			if err := UseRebuildAccess(draft, access, "seed", time.Now()); err != nil {
+				t.Fatal(err)
+			}
+			got, err := credentials(draft.View(), draft.View().BackupRepository("offsite").Spec.Repository)
+			if err != nil || got.URL != c.url || slices.Contains(got.Env, keys) != c.wantsNewKeys {
+				t.Errorf("%s: got %s with %v, %v", name, got.URL, got.Env, err)
+			}
+		})
+	}
 }
