@@ -70,6 +70,11 @@ class Times(unittest.TestCase):
         with self.assertRaisesRegex(Failure, "several installations"):
             archive.choose_latest([first, other])
 
+    def test_a_database_that_was_replaced_is_not_the_latest(self):
+        returned = stanza([backup(1, 100)], {1: 101, 2: 905}, "1-id")
+        restored = stanza([backup(1, 200)], {1: 201, 2: 405}, "2-id")
+        self.assertIs(archive.choose_latest([returned, restored]).stanza, restored)
+
     def test_wal_of_an_abandoned_timeline_is_ignored(self):
         files = {wal_name(1): 10, wal_name(2): 90, wal_name(3): 91, wal_name(2, timeline=2): 20}
         self.assertEqual(listed([], files, f"x/{wal_name(4)}.partial-{'a' * 40}.zst").wal, {1: 10, 2: 20})

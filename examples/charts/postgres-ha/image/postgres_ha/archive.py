@@ -172,7 +172,8 @@ def describe(stanzas: list[Stanza]) -> str:
 def choose_latest(stanzas: list[Stanza]) -> Range:
     if len({stanza.release_id() for stanza in stanzas}) > 1:
         raise Failure(f"several installations have used this name; {CHOOSE_STANZA}:\n{describe(stanzas)}")
-    newest = max(stanzas, key=lambda stanza: max(stanza.wal.values(), default=0))
+    # A name starts with the time of its creation. A lost host that has returned may still write to an earlier stanza.
+    newest = max(stanzas, key=lambda stanza: stanza.name)
     if newest.has_gap():
         raise Failure(f"the archive lacks WAL since its last base backup; restore a time in these ranges:\n{describe(stanzas)}")
     return newest.ranges()[-1]
