@@ -53,7 +53,7 @@ func (j *journey) rebuild(t *testing.T) {
 		"Point these names to "+j.spare.Addr, shopDomain, "its services are running")
 	harness.Must(t, serves(j.shop.visit(t.Context(), j.hosts), release{App: service{Version: j.version}}))
 	harness.Must(t, j.shop.check(t.Context(), j.spare))
-	j.run(t, "shoal cluster upgrade --dry-run", "root@"+j.spare.Name)
+	j.run(t, "shoal node inspect "+j.spare.Name, `"shoal.ssh": "root@`+j.spare.Name)
 	j.repository.Push(t, "rebuilt", "echo rebuilt >index.html")
 	j.awaitPage(t, newsDomain, "rebuilt")
 }
