@@ -82,7 +82,7 @@ func TestRebuildIsKilledAtEachStep(t *testing.T) {
 
 	killAtEach(r, rebuild, "Plan:", "restoring the cluster", "joining as", "h4: ready", "default cluster is now", "replaces h1", "replaces h2",
 		"Restoring images", "downloading the backup", "Waiting for the services")
-	r.laptop.fails(rebuild, "restored shop_data on h4 as of", "volume late_data has no backup", "Missing:", "service late_db", "except for what is listed above")
+	r.laptop.fails(rebuild, "restored shop_data (5B) on h4 as of", "volume late_data has no backup", "Missing:", "service late_db", "except for what is listed above")
 
 	r.laptop.succeeds("shoal context ls --format '{{.Name}}' && "+nodeTable, "prod", "h3 Ready", "h4 Ready Reachable", "h5 Ready Reachable")
 	r.laptop.succeeds("test $(shoal node ls -q | wc -l) = 3; test $(shoal context ls -q | grep -cv default) = 1")

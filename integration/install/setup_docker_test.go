@@ -87,7 +87,7 @@ func rent(t testing.TB, servers []server, sshConfig func(*lab.Lab) string) *rent
 }
 
 // example returns the line of the help that starts with prefix.
-func example(t *testing.T, prefix string) string {
+func example(t testing.TB, prefix string) string {
 	t.Helper()
 	all := cli.Examples()
 	i := slices.IndexFunc(all, func(e cli.Example) bool { return strings.HasPrefix(e.Line, prefix) })
