@@ -51,7 +51,8 @@ func (n *Node) handleRebuild(w http.ResponseWriter, r *http.Request) (used volum
 	if err != nil {
 		return used, err
 	}
-	if err := n.checkOldCluster(r.Context(), backup); err != nil {
+	down, err := n.checkOldCluster(r.Context(), backup)
+	if err != nil {
 		return used, err
 	}
 	if in.Backup == "" {
@@ -60,7 +61,7 @@ func (n *Node) handleRebuild(w http.ResponseWriter, r *http.Request) (used volum
 		}
 	}
 	draft := state.NewDraft(backup)
-	if err := draft.Add(operation.PlanRebuild(backup)); err != nil {
+	if err := draft.Add(append(operation.PlanRebuild(backup), down...)); err != nil {
 		return used, err
 	}
 	if err := operation.UseRebuildAccess(draft, accessOf(r.Context(), in, repository, used), id.New(), time.Now()); err != nil {

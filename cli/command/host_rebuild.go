@@ -38,6 +38,15 @@ func (s *Shell) FindManagerOf(ctx context.Context, clusterID string) (string, er
 	return found.Address, nil
 }
 
+// CheckContextNameFor is CheckContextName for a cluster that moves to other hosts, and may keep its name.
+func (s *Shell) CheckContextNameFor(clusterID string) error {
+	store, err := contexts.Load(s.ConfigDir())
+	if c := store.Find(s.newContextName); err != nil || c != nil && c.ClusterID == clusterID {
+		return err
+	}
+	return s.CheckContextName(nil)
+}
+
 // MoveContextOf points the contexts that reach a cluster over SSH to its new manager.
 func (s *Shell) MoveContextOf(clusterID, address string) error {
 	return contexts.Update(s.ConfigDir(), func(store *contexts.Store) error {

@@ -38,7 +38,7 @@ volumes:
 const lateShop = `
 services:
   db: {image: web:1, volumes: ["data:/data"]}
-  web: {image: web:1}
+  web: {image: web:1, deploy: {replicas: 3}}
 volumes:
   data:
 `
@@ -87,6 +87,7 @@ func TestRebuildIsKilledAtEachStep(t *testing.T) {
 	r.laptop.succeeds("shoal context ls --format '{{.Name}}' && "+nodeTable, "prod", "h3 Ready", "h4 Ready Reachable", "h5 Ready Reachable")
 	r.laptop.succeeds("test $(shoal node ls -q | wc -l) = 3; test $(shoal context ls -q | grep -cv default) = 1")
 	r.laptop.succeeds("shoal exec shop_db /bin/web cat /data/rows; shoal exec late_web /bin/web echo up", "rows", "up")
+	r.laptop.eventually("test $(shoal service ps --filter desired-state=running --format '{{.Node}}' late_web | sort -u | wc -l) = 3")
 	r.laptop.fails("shoal exec shop_cache /bin/web cat /data/rows", "no such file")
 	for i, old := range []string{"h1", "h2"} {
 		r.hosts[2+i].succeeds("docker exec $(docker ps -q --filter name=shop_agent) /bin/web cat /data/name", old)

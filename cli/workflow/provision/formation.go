@@ -27,6 +27,8 @@ type formation struct {
 	// source is set in a rebuild, and failedRestores has what that could not restore.
 	source         *Source
 	failedRestores error
+	// lastCheck, if set, can refuse the plan before the first change.
+	lastCheck func() error
 	// manager is nil, and members is empty, until the cluster exists.
 	manager     *client.Client
 	members     []plan.Member

@@ -3,7 +3,6 @@ package provision
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -35,7 +34,22 @@ func Rebuild(ctx context.Context, s *command.Shell, setup Setup, source Source, 
 	}
 	defer r.close(ctx)
 	f := &formation{run: r, setup: setup, source: &source}
-	if err := f.inspectForRebuild(ctx, destinations); err != nil {
+	searchCtx, endSearch := context.WithCancel(ctx)
+	searchResult := f.searchOldManagers(searchCtx)
+	defer func() {
+		endSearch()
+		_ = searchResult() // rehearse has reported it if it matters
+	}()
+	if err := f.inspectNamed(ctx, destinations); err != nil {
+		return err
+	}
+	if err := f.findEarlierRebuild(ctx); err != nil {
+		return err
+	}
+	if f.manager == nil {
+		f.lastCheck = searchResult
+	}
+	if err := f.shell.CheckContextNameFor(source.Cluster); err != nil {
 		return err
 	}
 	if err := f.prepare(ctx); err != nil || r.DryRun {
@@ -49,31 +63,18 @@ func Rebuild(ctx context.Context, s *command.Shell, setup Setup, source Source, 
 	return stopped(ctx, f.reportRebuild(ctx))
 }
 
-// inspectForRebuild finds an earlier run, or else refuses while the cluster responds.
-func (f *formation) inspectForRebuild(ctx context.Context, destinations []string) error {
+// searchOldManagers starts to look for a manager that the contexts know. Hosts that are off take seconds to fail,
+// so that runs beside the other checks. The result waits for the search, and fails if it has found one.
+func (f *formation) searchOldManagers(ctx context.Context) (result func() error) {
 	var search errgroup.Group
-	var responding string
-	searchCtx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	search.Go(func() (err error) {
-		responding, err = f.shell.FindManagerOf(searchCtx, f.source.Cluster)
+	search.Go(func() error {
+		address, err := f.shell.FindManagerOf(ctx, f.source.Cluster)
+		if address != "" {
+			return fmt.Errorf("%s: %s", address, stillManages)
+		}
 		return err
 	})
-	err := f.inspectNamed(ctx, destinations)
-	if err == nil {
-		err = f.findEarlierRebuild(ctx)
-	}
-	hasAnswer := err != nil || f.manager != nil
-	if hasAnswer {
-		cancel()
-	}
-	if err := errors.Join(err, search.Wait()); err != nil {
-		return err
-	}
-	if responding != "" && f.manager == nil {
-		return refuse([]plan.Problem{{Host: responding, Text: stillManages}})
-	}
-	return f.checkContextName()
+	return search.Wait
 }
 
 const stillManages = "is still a manager of this cluster, and may have newer data than the backups: " +

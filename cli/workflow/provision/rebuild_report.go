@@ -27,6 +27,7 @@ func (f *formation) reportRebuild(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	f.spreadTasks(ctx)
 	diagnosis := f.diagnose(ctx)
 	if diagnosis != nil && !errors.Is(diagnosis, errDiagnosis) {
 		return diagnosis
@@ -107,6 +108,19 @@ func (f *formation) listProgress(ctx context.Context) (groups [][]stackspec.Prog
 		}
 	}
 	return groups, err
+}
+
+// spreadTasks moves the replicas that the first host got before the others had joined.
+func (f *formation) spreadTasks(ctx context.Context) {
+	balances, err := f.manager.PreviewRebalance(ctx)
+	for _, b := range balances {
+		if len(b.Moves) > 0 && err == nil {
+			_, err = f.manager.RebalanceService(ctx, b.ServiceID)
+		}
+	}
+	if err != nil {
+		f.warn("some replicas may share a host: %v; run 'shoal rebalance --all'", err)
+	}
 }
 
 func (f *formation) printCause(ctx context.Context, service string) {

@@ -18,6 +18,9 @@ const dryRunPassed = "The checks have passed. Nothing was changed."
 func (f *formation) rehearse(ctx context.Context) error {
 	added := newHosts(f.all)
 	err := each(added, func(h *host) error { return f.tryBinary(ctx, h) })
+	if err == nil && f.lastCheck != nil {
+		err = f.lastCheck()
+	}
 	if err == nil && f.DryRun {
 		err = f.place(ctx)
 	}

@@ -19,7 +19,7 @@ type Uncovered struct {
 // UncoveredData returns all such data.
 func UncoveredData(v *state.View) (all []Uncovered) {
 	for p := range v.PersistentVolumes("") {
-		if p.Phase != volumespec.Ready || !holdsUserData(p) || isGone(v, p) {
+		if p.Phase != volumespec.Ready || !holdsUserData(p) || IsGone(v, p) {
 			continue
 		}
 		if _, isScheduled := VolumeBackups(v, p); !isScheduled && !IsLeftOutOfBackups(v, p) {

@@ -34,8 +34,8 @@ func holdsUserData(p *state.PersistentVolume) bool {
 	return p.Live() && !p.Available && p.Name != ScratchName(p.ID)
 }
 
-// isGone reports whether the data of a volume is lost, or was on a node that has been removed.
-func isGone(v *state.View, p *state.PersistentVolume) bool {
+// IsGone reports whether the data of a volume is lost, or was on a node that has been removed.
+func IsGone(v *state.View, p *state.PersistentVolume) bool {
 	l := p.Location
 	return p.Phase == volumespec.Lost || l.ID != "" && l.Driver.Local() && v.Node(l.NodeID) == nil
 }
@@ -68,7 +68,7 @@ func backupPolicyOf(v *state.View, p *state.PersistentVolume) (policy volumespec
 	}
 	isDefault = policy.Schedule == ""
 	policy.BackupSchedule = policy.WithDefaults(nightly(p.Location.NodeID))
-	if isDefault && isGone(v, p) { // another problem says so, if a service needs it
+	if isDefault && IsGone(v, p) { // another problem says so, if a service needs it
 		policy.Schedule = ""
 	}
 	return policy, isDefault
@@ -109,7 +109,7 @@ func nightly(nodeID string) string {
 func VolumesBackedUpTo(v *state.View, repository string) (refs []string) {
 	isListed := map[string]bool{}
 	for p := range v.PersistentVolumes("") {
-		if isListed[p.ID] || p.Phase != volumespec.Ready || isGone(v, p) || len(binding.Competitors(v, p)) > 0 {
+		if isListed[p.ID] || p.Phase != volumespec.Ready || IsGone(v, p) || len(binding.Competitors(v, p)) > 0 {
 			continue
 		}
 		if s, isScheduled := VolumeBackups(v, p); !isScheduled || s.Policy.To != repository {

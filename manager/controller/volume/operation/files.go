@@ -114,7 +114,7 @@ func (c *Controller) inBackup(ctx context.Context, pl *Planner, s FileSource, r 
 	}
 	from, id := cmp.Or(r.From, r.ref), r.Backup
 	if r.From == "" && r.volume != nil {
-		from = backupName(pl.v, r.volume)
+		from = query.BackupName(pl.v, r.volume)
 		id = ownID(pl.v, backups, r.volume, id)
 	}
 	if from == volumespec.ClusterState {

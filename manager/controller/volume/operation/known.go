@@ -20,7 +20,7 @@ func backupsOf(v *state.View, op *state.VolumeOperation) (backups []volumespec.B
 	for _, part := range op.Parts {
 		b := volumespec.Backup{ID: cmp.Or(part.BackupID, op.BackupID), Volume: part.Ref, TakenAt: op.TakenAt, Bytes: part.Bytes, Check: op.Check, Live: op.Live}
 		if p := v.PersistentVolume(part.VolumeID); p != nil {
-			b.Volume = backupName(v, p)
+			b.Volume = query.BackupName(v, p)
 		}
 		if len(op.Parts) > 1 {
 			b.SetSize = len(op.Parts)

@@ -109,9 +109,7 @@ func haveAllReported(v *state.View) bool {
 
 // isLost reports whether a volume's data is gone. That of a node that is only down is not.
 func isLost(v *state.View, p *state.PersistentVolume) bool {
-	l := p.Location
-	gone := p.Phase == volumespec.Lost || l.ID != "" && l.Driver.Local() && v.Node(l.NodeID) == nil
-	return gone && p.Live() && !id.Valid(p.Replica) && !binding.IsOrphan(v, p)
+	return query.IsGone(v, p) && p.Live() && !id.Valid(p.Replica) && !binding.IsOrphan(v, p)
 }
 
 // RestoreLost plans to restore the built images, and each lost volume from its newest backup.
@@ -182,7 +180,7 @@ func (pl *Planner) restoreOnReplacement(p *state.PersistentVolume, backup Locate
 func unknownVolumes(v *state.View, listings []Listing, stateAt time.Time) (warnings string) {
 	known := map[string]bool{}
 	for p := range v.PersistentVolumes("") {
-		known[lookupName(backupName(v, p))] = true
+		known[lookupName(query.BackupName(v, p))] = true
 	}
 	for _, l := range listings {
 		for _, b := range l.backups {
@@ -214,7 +212,7 @@ func newestBackup(v *state.View, p *state.PersistentVolume, listings []Listing) 
 	subject, _ := query.VolumeBackups(v, p)
 	foreign := func(b volumespec.Backup) bool { return b.Cluster != "" && b.Cluster != v.Cluster().ID }
 	for _, l := range listings {
-		b, err := selectBackup(v, slices.DeleteFunc(slices.Clone(l.backups), foreign), backupName(v, p), "")
+		b, err := selectBackup(v, slices.DeleteFunc(slices.Clone(l.backups), foreign), query.BackupName(v, p), "")
 		if l.repository.Name == subject.Policy.To && (l.err != nil || errdefs.IsConflict(err)) {
 			return newest, apierr.Conflict("repository %s: %v", l.repository.Name, cmp.Or(l.err, err))
 		}

@@ -120,7 +120,7 @@ func (c *Controller) FindBackup(ctx context.Context, pl *Planner, ref string, r 
 	}
 	from := r.From
 	if from == "" && r.Backup == "" {
-		from = backupName(pl.v, p)
+		from = query.BackupName(pl.v, p)
 	}
 	if from == "" {
 		r.Backup = ownID(pl.v, backups, p, r.Backup)

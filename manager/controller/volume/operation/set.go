@@ -10,8 +10,6 @@ import (
 	"shoal/raftstore/state"
 )
 
-func backupName(v *state.View, p *state.PersistentVolume) string { return query.BackupName(v, p) }
-
 // backupsWith is the rest of a backup's set.
 type backupsWith struct{ others []volumespec.Backup }
 
@@ -54,7 +52,7 @@ func isBackupOf(v *state.View, b volumespec.Backup, p *state.PersistentVolume) b
 	}
 	name := withoutNode(b.Volume)
 	// The name of a plain volume has the replica only while there are several copies.
-	return name == withoutNode(backupName(v, p)) || p.Replica == "" && slices.Contains([]string{p.Name, p.Name + "." + binding.ReplicaOf(p)}, name)
+	return name == withoutNode(query.BackupName(v, p)) || p.Replica == "" && slices.Contains([]string{p.Name, p.Name + "." + binding.ReplicaOf(p)}, name)
 }
 
 // memberFor returns the one among the volumes of a task that has the name of b, or nil.

@@ -15,6 +15,7 @@ import (
 	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 	"shoal/internal/text/plain"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 
@@ -87,7 +88,7 @@ func backupRequest(v *state.View, op *state.VolumeOperation, index int, r volume
 		return volumerpc.BackupRequest{}, fmt.Errorf("volume %s was removed", part.Ref)
 	}
 	return volumerpc.BackupRequest{
-		From: source(part), Live: op.Live, Repository: r, Volume: backupName(v, p), TakenAt: op.TakenAt, Init: op.Repository.Init,
+		From: source(part), Live: op.Live, Repository: r, Volume: query.BackupName(v, p), TakenAt: op.TakenAt, Init: op.Repository.Init,
 		Origin: originOf(v, op, index, g), SetSize: len(op.Parts), DataID: part.DataID,
 	}, nil
 }

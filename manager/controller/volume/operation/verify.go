@@ -50,7 +50,7 @@ func (c *Controller) FindToVerify(ctx context.Context, pl *Planner, ref string, 
 	if err != nil {
 		return out, err
 	}
-	backup, err := selectBackup(pl.v, backups, backupName(pl.v, p), ownID(pl.v, backups, p, r.Backup))
+	backup, err := selectBackup(pl.v, backups, query.BackupName(pl.v, p), ownID(pl.v, backups, p, r.Backup))
 	if named := namesakes(pl.v, backups, "", r.Backup); errdefs.IsNotFound(err) && r.Backup != "" && len(named) == 1 {
 		return out, apierr.Invalid("backup %s is of volume %s, not of %s", named[0].ID, named[0].Volume, pl.ref(p))
 	}
