@@ -134,6 +134,34 @@ func TestDefaultBackupsStartAtFinalizationAndStayInTheirRepository(t *testing.T)
 	})
 }
 
+func TestStateIsBackedUpAfterAServiceUpdate(t *testing.T) {
+	withRepository(t, func(w *world) {
+		isSaved := func(change func()) bool {
+			at := time.Now()
+			change()
+			elapse(2 * time.Minute)
+			return w.View().BackupRepository("offsite").Backups.Last.TakenAt.After(at)
+		}
+		setUpdate := func(status swarm.UpdateStatus) func() {
+			return func() {
+				s := *w.View().Service("web")
+				s.UpdateStatus = &status
+				w.Put(&s)
+			}
+		}
+		elapse(5 * time.Minute)
+		if !isSaved(func() { w.addService("web") }) {
+			t.Error("the repository lacks the new service")
+		}
+		if isSaved(setUpdate(swarm.UpdateStatus{State: swarm.UpdateStateUpdating})) {
+			t.Error("the state was backed up during the update")
+		}
+		if !isSaved(setUpdate(swarm.UpdateStatus{State: swarm.UpdateStateCompleted, CompletedAt: new(time.Now())})) {
+			t.Error("the repository lacks the update")
+		}
+	})
+}
+
 func TestStateIsBackedUpAfterDeploys(t *testing.T) {
 	withRepository(t, func(w *world) {
 		stateTakenAt := func() time.Time { return w.View().BackupRepository("offsite").Backups.Last.TakenAt }

@@ -43,7 +43,12 @@ func (c *Controller) RunRepositories(ctx context.Context) error {
 		All: all, Plan: c.planWith((*Planner).applyRepository),
 		Touched: func(v *state.View, events []state.Event, dirty map[string]bool) {
 			for _, e := range events {
-				switch e.Object().(type) {
+				switch o := e.Object().(type) {
+				case *state.Service:
+					if old, _ := e.Old.(*state.Service); old == nil || !updateEndedAt(v, old).Equal(updateEndedAt(v, o)) {
+						all(v, dirty)
+						return
+					}
 				case *state.BackupRepository, *state.VolumeOperation, *state.Cluster, *state.NodeStorage, *state.Node, *state.Secret, *state.Stack:
 					all(v, dirty)
 					return
@@ -195,13 +200,33 @@ func (pl *Planner) currentRecord(s query.BackupSubject) state.BackupRecord {
 // dueAfterDeploy returns when to back up the state because a deploy has succeeded since its last backup, or the zero time.
 // A rebuild would otherwise combine newer data with the previous release and its secrets.
 func dueAfterDeploy(v *state.View, takenAt time.Time) (due time.Time) {
-	for s := range v.Stacks() {
-		committedBy := s.UpdatedAt.Add(commitTime)
-		if s.Phase == stackspec.Deployed && committedBy.After(takenAt) {
+	deployedAt := func(at time.Time) {
+		if committedBy := at.Add(commitTime); committedBy.After(takenAt) {
 			due = controller.Earlier(due, controller.Later(committedBy, takenAt.Add(minStateInterval)))
 		}
 	}
+	for s := range v.Stacks() {
+		if s.Phase == stackspec.Deployed {
+			deployedAt(s.UpdatedAt)
+		}
+	}
+	for s := range v.Services() {
+		deployedAt(updateEndedAt(v, s))
+	}
 	return due.UTC().Round(0)
+}
+
+// updateEndedAt covers "service update" and "docker stack deploy". It is zero while the service or its stack is not settled.
+func updateEndedAt(v *state.View, s *state.Service) (at time.Time) {
+	stack := v.Stack(s.Spec.Labels[stackspec.Label])
+	isStackBusy := stack != nil && stack.Phase != stackspec.Deployed
+	switch {
+	case s.OneOff != nil || isStackBusy:
+		return at
+	case s.UpdateStatus != nil:
+		return query.Deref(s.UpdateStatus.CompletedAt)
+	}
+	return s.CreatedAt
 }
 
 // putRecord also has retention applied if its settings have changed, which may be the way out of a full repository.
