@@ -163,6 +163,12 @@ func (b *backupSetup) saveFile(ctx context.Context, api *client.Client, r volume
 	case isInCheckout:
 		fmt.Fprintln(b.s.Out, "Git ignores it in this checkout.")
 	}
+	switch isInContext, err := checkout.ExcludeFromBuilds(b.file); {
+	case err != nil:
+		b.s.Warn([]string{fmt.Sprintf("Move it out of this directory, where 'docker build' may copy it into an image: %v", err)})
+	case isInContext:
+		fmt.Fprintln(b.s.Out, "It is listed in .dockerignore, so that no image gets it.")
+	}
 	return nil
 }
 

@@ -31,6 +31,24 @@ func run(t *testing.T, dir, script string) string {
 	return lines[len(lines)-1]
 }
 
+func TestExcludeFromBuilds(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "secret.yaml")
+	if isInContext, err := ExcludeFromBuilds(file); isInContext || err != nil {
+		t.Errorf("without a Dockerfile: got %v, %v", isInContext, err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "Dockerfile"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		_, err := ExcludeFromBuilds(file)
+		text, _ := os.ReadFile(filepath.Join(dir, ".dockerignore"))
+		if string(text) != "\nsecret.yaml\n" {
+			t.Errorf("got %q, %v", text, err)
+		}
+	}
+}
+
 func TestExclude(t *testing.T) {
 	dir := t.TempDir()
 	run(t, dir, prepared+"git worktree add -q ../linked && printf other >.git/info/exclude && touch other ../linked/app/'key[1].yaml'")

@@ -21,17 +21,35 @@ func Exclude(file string) (isInCheckout bool, _ error) {
 		return true, err
 	}
 	list := filepath.Join(common, "info", "exclude")
-	text, err := os.ReadFile(list)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return true, err
-	}
-	escape := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "#", `\#`, "!", `\!`)
-	pattern := escape.Replace(filepath.Base(file))
-	if slices.Contains(strings.Split(string(text), "\n"), pattern) {
-		return true, nil
-	}
 	if err := os.MkdirAll(filepath.Dir(list), 0o750); err != nil {
 		return true, err
 	}
-	return true, os.WriteFile(list, append(text, "\n"+pattern+"\n"...), 0o600)
+	return true, addPattern(list, filepath.Base(file))
+}
+
+// ExcludeFromBuilds adds a file to the .dockerignore beside it, if its directory is the context of a build. It reports whether it is.
+func ExcludeFromBuilds(file string) (isInContext bool, _ error) {
+	dir := filepath.Dir(file)
+	entries, err := os.ReadDir(dir)
+	marksContext := func(e fs.DirEntry) bool {
+		return e.Name() == ".dockerignore" || strings.Contains(e.Name(), "Dockerfile")
+	}
+	if !slices.ContainsFunc(entries, marksContext) {
+		return false, err
+	}
+	return true, addPattern(filepath.Join(dir, ".dockerignore"), filepath.Base(file))
+}
+
+// addPattern appends a file's name to an ignore file, unless that has it.
+func addPattern(list, name string) error {
+	text, err := os.ReadFile(list)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	escape := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "#", `\#`, "!", `\!`)
+	pattern := escape.Replace(name)
+	if slices.Contains(strings.Split(string(text), "\n"), pattern) {
+		return nil
+	}
+	return os.WriteFile(list, append(text, "\n"+pattern+"\n"...), 0o644) //nolint:gosec // whoever builds the project reads it
 }
