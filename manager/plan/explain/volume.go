@@ -228,7 +228,7 @@ func waysWithoutData(v *state.View, p *state.PersistentVolume, why *finding) {
 	if p.Phase == volumespec.Lost {
 		earlierCopies(v, p, why)
 	}
-	if p.Backups.Series != "" {
+	if subject, _ := query.VolumeBackups(v, p); p.Backups.Series != "" && mayHaveBackup(subject) {
 		why.fix(restoreLostFix(v, p))
 	}
 	if repository := repositoryOf(v, p); repository != "" {
@@ -260,7 +260,10 @@ func restoreLostFix(v *state.View, p *state.PersistentVolume) string {
 func repositoryOf(v *state.View, p *state.PersistentVolume) string {
 	subject, _ := query.VolumeBackups(v, p)
 	names := []string{subject.Name, p.Name + "." + binding.ReplicaOf(p), p.Name + "@" + p.Hostname}
-	repository := subject.Policy.To
+	var repository string
+	if mayHaveBackup(subject) {
+		repository = subject.Policy.To
+	}
 	var newest time.Time
 	for r := range v.BackupRepositories() {
 		for known := range v.KnownBackups() {
@@ -273,6 +276,9 @@ func repositoryOf(v *state.View, p *state.PersistentVolume) string {
 	}
 	return repository
 }
+
+// mayHaveBackup is false for a volume that only the default schedule covers, until that has run.
+func mayHaveBackup(s query.BackupSubject) bool { return !s.IsDefault || !s.Volume.BackupAt.IsZero() }
 
 // earlierCopies offers the newest snapshot and the newest trashed copy of a lost volume.
 func earlierCopies(v *state.View, p *state.PersistentVolume, why *finding) {
