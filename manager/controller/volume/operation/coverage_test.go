@@ -13,6 +13,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
 )
 
 func unclaimed(p *state.PersistentVolume, _ *volumespec.Claim) { p.Claimed = false }
@@ -131,6 +132,17 @@ func TestDefaultBackupsStartAtFinalizationAndStayInTheirRepository(t *testing.T)
 		wantRepository("another", second.URL)
 		remove("another")
 		wantRepository("", second.URL)
+	})
+}
+
+func TestFirstBackupDoesNotWaitForAStoppedStack(t *testing.T) {
+	withRepository(t, func(w *world) {
+		service, revision := statetest.Service("pg", 1, mounts("db"))
+		service.Stopped = true
+		w.Put(service, revision)
+		w.addVolume("db", usedBy("pg.1"))
+		elapse(time.Minute)
+		w.wantCounts(map[string]int{"db": 1})
 	})
 }
 

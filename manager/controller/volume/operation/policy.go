@@ -255,8 +255,11 @@ func (pl *Planner) awaitsFirstStart(p *state.PersistentVolume, since time.Time) 
 		}
 		running = running || t.Status.State == taskstate.Running
 	}
-	// Without a slot, the volume is a clone, a restored one or a job's, and may already have its data.
-	return !running && len(p.Slots) > 0 && pl.now.Sub(p.CreatedAt) < maxFirstStart
+	services := binding.Services(pl.v, p)
+	wantsTask := func(s *state.Service) bool { return query.IsLongRunning(s) && !s.Stopped }
+	isIdle := len(services) > 0 && !slices.ContainsFunc(services, wantsTask)
+	// Without a slot, the volume is a clone or a restored one, and may already have its data.
+	return !running && !isIdle && len(p.Slots) > 0 && pl.now.Sub(p.CreatedAt) < maxFirstStart
 }
 
 // snapshotSet returns p, followed by the volumes of its tasks whose scheduled snapshots are due at the same times.

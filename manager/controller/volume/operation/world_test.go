@@ -198,6 +198,9 @@ func (w *world) orchestrate(v *state.View, s *state.Service) []state.Change {
 		}
 		return nil
 	}
+	if s.Stopped {
+		return nil
+	}
 	t := statetest.Task(id.New(), s.ID, 1, "a")
 	t.Status.At = time.Now()
 	for _, m := range binding.Mounts(&s.Spec.TaskTemplate) {
