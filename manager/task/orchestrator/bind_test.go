@@ -19,10 +19,13 @@ func TestReplacementKnowsTheDirectoriesThatHoldData(t *testing.T) {
 	for _, c := range []struct {
 		state           taskstate.State
 		inherited, want []string
+		isRebuild       bool
 	}{
-		{taskstate.Failed, nil, data},
-		{taskstate.Rejected, nil, nil},
-		{taskstate.Rejected, data, data},
+		{taskstate.Failed, nil, data, false},
+		{taskstate.Rejected, nil, nil, false},
+		{taskstate.Rejected, data, data, false},
+		{taskstate.Running, nil, nil, true},
+		{taskstate.Running, data, data, true},
 	} {
 		objs := svc(1, func(*swarm.ServiceSpec) {})
 		for _, o := range objs {
@@ -34,6 +37,9 @@ func TestReplacementKnowsTheDirectoriesThatHoldData(t *testing.T) {
 		old := statetest.Task("a", "web", 1, "n1", statetest.Observed(c.state))
 		old.Status.ContainerID, old.UsedBinds = "c1", c.inherited
 		store := statetest.New(append(objs, statetest.Node("n1"), old)...)
+		if c.isRebuild {
+			store.Apply(state.Delete(state.KindNode, "n1"), state.Put(&state.Cluster{Rebuilding: true, FeatureLevel: state.Level}))
+		}
 		settle(t, store, "web")
 		tasks := slices.Collect(store.View().TasksOfService("web"))
 		i := slices.IndexFunc(tasks, func(t *state.Task) bool { return t.ID != old.ID })
