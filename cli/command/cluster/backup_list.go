@@ -140,7 +140,7 @@ func (f backupFacts) volumeBackups() []backupStatus {
 // pendingBackup says what the first backup of a volume with a schedule waits for, or returns "" once it exists.
 func pendingBackup(v volumespec.Volume) string {
 	switch {
-	case v.Backups.Last.ID != "":
+	case v.Backups.Last.ID != "" || !v.BackupAt.IsZero():
 		return ""
 	case v.Message != "":
 		return firstBackupPending + ": " + v.Message

@@ -143,7 +143,7 @@ func (f *formation) restoreState(ctx context.Context, h *host) error {
 	}
 	out, err := h.session.Run(ctx, "printf '%s' "+shellword.Quote(string(file))+" | "+h.shoal(args...))
 	if err != nil {
-		return fmt.Errorf("restore the cluster's state: %w", err)
+		return fmt.Errorf("restore the cluster's state: %w\nCheck that the recovery file is complete and current", err)
 	}
 	var backup volumespec.Backup
 	if err := json.NewDecoder(strings.NewReader(out)).Decode(&backup); err != nil {

@@ -29,6 +29,9 @@ func (f *formation) rehearse(ctx context.Context) error {
 	}
 	if err == nil && f.DryRun {
 		fmt.Fprintln(f.shell.Out, dryRunPassed)
+		if f.source != nil {
+			fmt.Fprintln(f.shell.Out, "The repository and the keys in the recovery file were not tested, because that needs restic on a host.")
+		}
 	}
 	if err == nil || ctx.Err() != nil {
 		return stopped(ctx, err)
