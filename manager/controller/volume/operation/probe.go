@@ -33,11 +33,16 @@ type nodeProbe struct {
 	err       error
 }
 
-// probeNodes has every node probe a repository. The result is sorted by hostname.
-func (c *Controller) probeNodes(ctx context.Context, r volumerpc.Repository) []nodeProbe {
+// awaitFirstReports waits for the nodes that have just joined, which no operation can use until they have reported.
+func (c *Controller) awaitFirstReports(ctx context.Context) {
 	c.await(ctx, time.Now().Add(firstReportTime), func(v *state.View) bool {
 		return !slices.ContainsFunc(slices.Collect(v.Nodes()), func(n *state.Node) bool { return ready(n) && !v.HasReported(n.ID) })
 	})
+}
+
+// probeNodes has every node probe a repository. The result is sorted by hostname.
+func (c *Controller) probeNodes(ctx context.Context, r volumerpc.Repository) []nodeProbe {
+	c.awaitFirstReports(ctx)
 	pl := &Planner{v: c.config.Store.View()}
 	nodes := slices.Collect(pl.v.Nodes())
 	probes := make([]nodeProbe, len(nodes))

@@ -78,7 +78,7 @@ func (c *Controller) ReadRepositories(ctx context.Context, pl *Planner) (listing
 	if len(listings) == 0 {
 		return nil, apierr.Conflict(`the cluster has no repository; add it with "shoal volume repository create"`)
 	}
-	c.await(ctx, time.Now().Add(storageReportWait), haveAllReported)
+	c.awaitFirstReports(ctx)
 	pl.v = c.config.Store.View()
 	var wg sync.WaitGroup
 	for i := range listings {
@@ -93,18 +93,6 @@ func (c *Controller) ReadRepositories(ctx context.Context, pl *Planner) (listing
 		return listings, nil
 	}
 	return nil, listings[0].err
-}
-
-// storageReportWait is how long a node that has just joined may take to report its storage. Without that, it gets no volume.
-const storageReportWait = 15 * time.Second
-
-func haveAllReported(v *state.View) bool {
-	for n := range v.Nodes() {
-		if ready(n) && binding.HasAgent(n) && !v.HasReported(n.ID) {
-			return false
-		}
-	}
-	return true
 }
 
 // isLost reports whether a volume's data is gone. That of a node that is only down is not.
