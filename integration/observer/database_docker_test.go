@@ -85,7 +85,6 @@ func newDatabase(t *testing.T) *database {
 			"-c", "ENV PGDATA=/var/lib/postgresql/data", "-c", "STOPSIGNAL SIGINT", "image", databaseImage)
 		d.shoal(t, "node", "update", "--label-add", "database=true", h.Name)
 	}
-	createRepository(t, d.Site)
 	harness.Must(t, os.Mkdir(filepath.Join(d.chart, "templates"), 0o755))
 	harness.Must(t, os.WriteFile(filepath.Join(d.chart, "Chart.yaml"), []byte("{apiVersion: v2, name: shop, version: 1.0.0}"), 0o644))
 	harness.Must(t, os.WriteFile(filepath.Join(d.chart, "templates", "db.yaml"), []byte(databaseChart), 0o644))

@@ -26,7 +26,8 @@ func TestProtectionRestores(t *testing.T) {
 	for _, claim := range []string{walClaim, dataClaim} { // so that the WAL is protected when the data's first copy is due
 		d.shoal(t, "volume", "update", "--standby-every", "1h", "--failover-after", "15s", "--failover-max-loss", "3h", claim)
 	}
-	d.shoal(t, "volume", "update", "--backup-to", "offsite", "--backup-schedule", "@yearly", "--backup-keep", "3", "--backup-verify-start", dataClaim)
+	d.shoal(t, "volume", "update", "--backup-schedule", "@yearly", "--backup-keep", "3", "--backup-verify-start", dataClaim)
+	createRepository(t, d.Site) // which starts the first backup
 
 	work := []plannedWork{{"chart upgrade", upgradeChart}, {"drain", drainAndStop}}
 	if tiertest.Full() {
