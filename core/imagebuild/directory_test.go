@@ -74,7 +74,8 @@ func TestWhatIsSentOfAContext(t *testing.T) {
 	}{
 		{"everything", all, section{}, "Dockerfile", []string{"Dockerfile", "deploy/Prod", "docs/a.md", "docs/keep.md", "main.go", "node_modules/a/b"}},
 		{
-			"a recovery file", map[string]string{"Dockerfile": "FROM scratch", "shoal-recovery.yaml": "r", "ops/shoal-recovery.yaml": "r"},
+			"a recovery file",
+			map[string]string{"Dockerfile": "FROM scratch", "shoal-recovery.yaml": "r", "ops/shoal-recovery.yaml": "r"},
 			section{},
 			"Dockerfile",
 			[]string{"Dockerfile"},

@@ -105,17 +105,21 @@ func addBackups(byService map[string]*application, volumes []volumespec.Volume, 
 		delete(users, nil)
 		at := lastGoodBackup(v, lastChecks[v.Ref])
 		for a := range users {
-			a.Volumes = append(a.Volumes, applicationVolume{v.Ref, at})
-			if isManual := v.Backups == nil && !at.IsZero(); isManual {
-				a.WithoutSchedule++
-			}
-			switch {
-			case at.IsZero():
-				a.WithoutBackup++
-			case a.BackupAt.IsZero(), at.Before(a.BackupAt):
-				a.BackupAt = at
-			}
+			a.addVolume(v, at)
 		}
+	}
+}
+
+func (a *application) addVolume(v volumespec.Volume, backupAt time.Time) {
+	a.Volumes = append(a.Volumes, applicationVolume{v.Ref, backupAt})
+	if isManual := v.Backups == nil && !backupAt.IsZero(); isManual {
+		a.WithoutSchedule++
+	}
+	switch {
+	case backupAt.IsZero():
+		a.WithoutBackup++
+	case a.BackupAt.IsZero(), backupAt.Before(a.BackupAt):
+		a.BackupAt = backupAt
 	}
 }
 

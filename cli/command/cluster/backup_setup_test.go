@@ -65,8 +65,11 @@ func TestDueBackups(t *testing.T) {
 		return volumespec.Volume{Ref: ref, Phase: volumespec.Ready, BackupTo: r.Name, Backups: &status}
 	}
 	due := dueBackupsOf(r, []volumespec.Volume{
-		volume("done", done), volume("new", volumespec.BackupStatus{}), {Ref: "cache"},
-		volume("failed", volumespec.BackupStatus{Error: "full"}), volume("retried", volumespec.BackupStatus{Error: "full"}),
+		volume("done", done),
+		volume("new", volumespec.BackupStatus{}),
+		{Ref: "cache"},
+		volume("failed", volumespec.BackupStatus{Error: "full"}),
+		volume("retried", volumespec.BackupStatus{Error: "full"}),
 	}, []volumespec.Operation{{Type: "backup", Volumes: []string{"retried"}}}, now)
 	if want := []string{volumespec.ClusterState, "new", "retried"}; !slices.Equal(due.pending, want) || len(due.failures) != 1 {
 		t.Errorf("pending are %q, want %q; the failures are %v", due.pending, want, due.failures)

@@ -1,11 +1,12 @@
 package control
 
 import (
+	"slices"
+
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/manager/plan/rbac"
 	"shoal/raftstore/state"
-	"slices"
 )
 
 // PlanClassPut creates a validated class, or with replace updates it.

@@ -42,7 +42,7 @@ func TestARepositoryCoversEveryVolume(t *testing.T) {
 		off := map[string]string{volumespec.LabelBackup: "false"}
 		w.addDatabase(unclaimed, unclaimed)
 		w.addVolume("claim")
-		w.addVolume("checked", withPolicy(volumespec.BackupPolicy{BackupSchedule: volumespec.BackupSchedule{Verify: time.Hour}}))
+		w.addVolume("checked", withPolicy(volumespec.BackupPolicy{Verify: time.Hour}))
 		w.addVolume("off", withPolicy(volumespec.BackupPolicy{To: volumespec.NoBackups}))
 		w.addVolume("labeled", func(_ *state.PersistentVolume, c *volumespec.Claim) { c.Labels = off })
 		w.addVolume("plugin", unclaimed, func(p *state.PersistentVolume, _ *volumespec.Claim) { p.Location.Driver = volumespec.Plugin })

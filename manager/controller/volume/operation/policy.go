@@ -72,28 +72,35 @@ func touchedVolumes(v *state.View, events []state.Event, dirty map[string]bool) 
 			dirty[o.VolumeID] = true
 		case *state.VolumeOperation:
 			markParts(o, dirty)
-		case *state.BackupRepository:
-			old, _ := e.Old.(*state.BackupRepository)
-			isAddedOrRemoved := old == nil || e.New == nil
-			if isAddedOrRemoved || old.Spec.URL != o.Spec.URL || old.Generation != o.Generation {
-				markVolumes(v.PersistentVolumes(""), dirty)
-			}
-		case *state.Cluster:
-			if old, _ := e.Old.(*state.Cluster); old == nil || old.FeatureLevel != o.FeatureLevel {
-				markVolumes(v.PersistentVolumes(""), dirty)
-			}
-		case *state.Service: // its labels and mounts decide what is backed up, and with what
-			if old, _ := e.Old.(*state.Service); old == nil || e.New == nil || !state.SameJSON(old.Spec.TaskTemplate.ContainerSpec, o.Spec.TaskTemplate.ContainerSpec) {
-				markVolumes(slices.Values(binding.WrittenBy(v, &o.Spec)), dirty)
-			}
 		case *state.Node:
 			if old, _ := e.Old.(*state.Node); old != nil && (e.New == nil || old.Spec.Availability != o.Spec.Availability) {
 				markVolumes(v.VolumesOfNode(o.ID), dirty)
 			}
-		case *state.VolumeClaim:
-			for p := range v.VolumesNamed(o.Spec.Name) { // the rest of a set shares its backup schedule
-				markVolumes(slices.Values(query.TaskVolumes(v, p)), dirty)
-			}
+		default:
+			markBackupPolicies(v, e, dirty)
+		}
+	}
+}
+
+// markBackupPolicies marks the volumes whose backups an event may start, stop or redirect.
+func markBackupPolicies(v *state.View, e state.Event, dirty map[string]bool) {
+	isAddedOrRemoved := e.Old == nil || e.New == nil
+	switch o := e.Object().(type) {
+	case *state.BackupRepository:
+		if old, _ := e.Old.(*state.BackupRepository); isAddedOrRemoved || old.Spec.URL != o.Spec.URL || old.Generation != o.Generation {
+			markVolumes(v.PersistentVolumes(""), dirty)
+		}
+	case *state.Cluster:
+		if old, _ := e.Old.(*state.Cluster); isAddedOrRemoved || old.FeatureLevel != o.FeatureLevel {
+			markVolumes(v.PersistentVolumes(""), dirty)
+		}
+	case *state.Service: // its labels and mounts decide what is backed up, and with what
+		if old, _ := e.Old.(*state.Service); isAddedOrRemoved || !state.SameJSON(old.Spec.TaskTemplate.ContainerSpec, o.Spec.TaskTemplate.ContainerSpec) {
+			markVolumes(slices.Values(binding.WrittenBy(v, &o.Spec)), dirty)
+		}
+	case *state.VolumeClaim:
+		for p := range v.VolumesNamed(o.Spec.Name) { // the rest of a set shares its backup schedule
+			markVolumes(slices.Values(query.TaskVolumes(v, p)), dirty)
 		}
 	}
 }

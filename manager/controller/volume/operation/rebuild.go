@@ -103,19 +103,19 @@ func isLost(v *state.View, p *state.PersistentVolume) bool {
 // RestoreLost plans to restore the built images, and each lost volume from its newest backup.
 // A volume that cannot be restored gets a failed operation, and does not keep the others waiting.
 func (pl *Planner) RestoreLost(listings []Listing) []*state.VolumeOperation {
-	var notes string
+	var notes strings.Builder
 	for p := range pl.v.PersistentVolumes("") {
 		isPlanned := slices.ContainsFunc(pl.planned, func(op *state.VolumeOperation) bool { return op.HasVolume(p.ID) })
 		if p.Operation != "" || isPlanned {
 			continue
 		}
 		if !isLost(pl.v, p) {
-			notes += pl.restoreOrphan(p, listings)
+			notes.WriteString(pl.restoreOrphan(p, listings))
 			continue
 		}
 		backup, err := newestBackup(pl.v, p, listings)
 		if errdefs.IsNotFound(err) && p.BackupAt.IsZero() {
-			notes += pl.emptyCache(p)
+			notes.WriteString(pl.emptyCache(p))
 			continue
 		}
 		if err == nil {
@@ -129,8 +129,8 @@ func (pl *Planner) RestoreLost(listings []Listing) []*state.VolumeOperation {
 	if r != nil {
 		pl.start(&state.VolumeOperation{Type: typeImages, Repository: r}, nil)
 	}
-	notes += pl.rerunJobs() + unknownVolumes(pl.v, listings, stateAt)
-	pl.start(&state.VolumeOperation{Type: typeRebuild, Result: notes}, nil)
+	notes.WriteString(pl.rerunJobs() + unknownVolumes(pl.v, listings, stateAt))
+	pl.start(&state.VolumeOperation{Type: typeRebuild, Result: notes.String()}, nil)
 	return pl.planned
 }
 

@@ -30,7 +30,8 @@ func hasBackup(v *state.View, p *state.PersistentVolume, rebuild *state.VolumeOp
 func (c *Controller) awaitRestores(ctx context.Context, rebuild *state.VolumeOperation) (r volumerpc.Result, _ error) {
 	c.await(ctx, time.Time{}, func(v *state.View) bool { return !isRestoring(v) })
 	v := c.config.Store.View()
-	notes := rebuild.Result + strandedVolumes(v)
+	var notes strings.Builder
+	notes.WriteString(rebuild.Result + strandedVolumes(v))
 	var failed []string
 	for p := range v.PersistentVolumes("") {
 		ref := query.VolumeRef(v, p)
@@ -39,14 +40,14 @@ func (c *Controller) awaitRestores(ctx context.Context, rebuild *state.VolumeOpe
 		case hasBackup(v, p, rebuild):
 			failed = append(failed, ref)
 		case len(users(v, p)) > 0:
-			notes += fmt.Sprintf(`; warning: volume %s has no backup, "shoal volume rebind %[1]s --empty" gives it up`, ref)
+			fmt.Fprintf(&notes, `; warning: volume %s has no backup, "shoal volume rebind %[1]s --empty" gives it up`, ref)
 		}
 	}
 	if len(failed) > 0 {
 		return r, fmt.Errorf(`volume %s is still lost; restore it, or give it up with "shoal volume rebind %s --empty", `+
-			`and run "shoal volume restore-lost" again%s`, strings.Join(failed, ", "), failed[0], notes)
+			`and run "shoal volume restore-lost" again%s`, strings.Join(failed, ", "), failed[0], notes.String())
 	}
-	r.Note = "backup schedules are active" + notes
+	r.Note = "backup schedules are active" + notes.String()
 	return r, nil
 }
 

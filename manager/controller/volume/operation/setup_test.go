@@ -17,7 +17,7 @@ func TestCompareProbes(t *testing.T) {
 	for want, probes := range map[string][]nodeProbe{
 		"a and b do not have the same repository": {found("a", "1"), found("b", "2")},
 		"a and c do not have the same repository": {found("a", ""), {isSkipped: true}, found("c", "1")},
-		"--password-file":                         {{Probe: volumerpc.Probe{WrongPassword: true}}},
+		"--password-file":                         {{WrongPassword: true}},
 		"access denied":                           {found("a", "1"), {err: errors.New("access denied")}},
 		"no node is ready":                        {{isSkipped: true}},
 	} {
