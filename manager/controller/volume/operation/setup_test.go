@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"shoal/api/volumespec"
-	"shoal/core/volumerpc"
 	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
