@@ -204,12 +204,14 @@ func (s *scenario) manageSettings() {
 }
 
 func (s *scenario) backUpAndRestore() {
-	s.shoal("volume", "repository", "create", "offsite", "--allow-local", "--repo", s.t.TempDir(), "--password-secret", "backup-password", "--state-schedule", "none")
 	s.shoal("exec", "shop_db", "sh", "-c", "echo kept >/data/rows")
+	s.shoal("volume", "repository", "create", "offsite", "--allow-local", "--repo", s.t.TempDir(), "--password-secret", "backup-password", "--state-schedule", "none")
+	harness.AwaitOutput(s.t, s.manager, "volume operation ls", "of shop_data (5B) on") // the scheduled backup is verified
 	s.open("/volumes/shop_data/backups")
 	s.click("[data-dialog]", "Back up now")
 	s.submit("Back up now", "has started")
-	s.awaitText("#operations", "succeeded")
+	s.awaitText("#operations tbody tr:first-child", "(?s)^backup.*succeeded")
+	s.open("/volumes/shop_data/backups") // a reload of the list would close the dialog
 	s.click(".backups [data-dialog]", "Drill")
 	s.submit("Drill", "has started")
 	s.awaitText(".backups .badge", "service started")
