@@ -5,6 +5,7 @@ import (
 	"context"
 	"path"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -18,8 +19,9 @@ import (
 )
 
 const (
-	// maxProbes limits the locks that a repository has at once, because each new one reads all others.
-	maxProbes = 32
+	// probesInARow is how many nodes take turns, so that a request has time for all. Probes at the same time can stall:
+	// restic retries for a long time to read a lock that another has just removed.
+	probesInARow = 16
 	// firstReportTime is how long a node that has just joined may take to report its programs.
 	firstReportTime = 10 * time.Second
 )
@@ -28,7 +30,7 @@ const (
 type nodeProbe struct {
 	volumerpc.Probe
 	hostname string
-	// isSkipped means that the node is down, or too old to be asked.
+	// isSkipped means that the node is down or too old to be asked, or that another has failed.
 	isSkipped bool
 	err       error
 }
@@ -47,10 +49,18 @@ func (c *Controller) probeNodes(ctx context.Context, r volumerpc.Repository) []n
 	nodes := slices.Collect(pl.v.Nodes())
 	probes := make([]nodeProbe, len(nodes))
 	var group errgroup.Group
-	group.SetLimit(maxProbes)
+	var hasFailed atomic.Bool
+	group.SetLimit(1 + len(nodes)/probesInARow)
 	for i, n := range nodes {
 		group.Go(func() error {
+			if hasFailed.Load() { // each node would wait for a server that does not respond
+				probes[i].isSkipped = true
+				return nil
+			}
 			probes[i] = c.probeNode(ctx, pl, n, r)
+			if probes[i].err != nil && !path.IsAbs(r.URL) {
+				hasFailed.Store(true)
+			}
 			return nil
 		})
 	}
