@@ -4,6 +4,7 @@ package observer
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"shoal/integration/harness"
@@ -58,11 +59,10 @@ func (j *journey) rebuild(t *testing.T) {
 	j.awaitPage(t, newsDomain, "rebuilt")
 }
 
-// returnOldHosts boots enough of them for a leader. A restore must still find the row that was added after the rebuild.
+// returnOldHosts boots enough of them for a leader. They must neither add nor remove a backup.
 func (j *journey) returnOldHosts(t *testing.T) {
 	j.run(t, "shoal volume backup "+j.databaseVolume())
-	const listBackups = "shoal volume backups -q "
-	before := j.run(t, listBackups+j.databaseVolume())
+	before := j.run(t, "shoal volume backups -q "+j.databaseVolume())
 	majority := j.lost[:len(j.lost)/2+1]
 	for _, h := range majority {
 		harness.Must(t, lab.System{Host: h}.BootAgain(t.Context(), sshPort))
@@ -71,8 +71,9 @@ func (j *journey) returnOldHosts(t *testing.T) {
 	j.run(t, "until "+old+"node ls; do sleep 1; done")
 	j.run(t, "! "+old+"backup", "a copy of this cluster")
 	j.run(t, "until "+old+"problems | grep 'a copy of this cluster'; do sleep 1; done")
-	if after := j.run(t, listBackups+j.databaseVolume()); after != before {
-		t.Errorf("the backups were\n%sand are now\n%s", before, after)
+	after := j.run(t, "shoal volume backups "+j.databaseVolume(), strings.Fields(before)...)
+	if strings.Contains(after, "another generation") {
+		t.Error("the old hosts have written a backup")
 	}
 	harness.Must(t, j.shop.check(t.Context(), j.spare))
 }
