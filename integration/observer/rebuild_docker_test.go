@@ -69,8 +69,8 @@ func (j *journey) returnOldHosts(t *testing.T) {
 	}
 	const old = "shoal --host ssh://root@h1 "
 	j.run(t, "until "+old+"node ls; do sleep 1; done")
-	j.run(t, "! "+old+"backup", "a copy of this cluster")
-	j.run(t, "until "+old+"problems | grep 'a copy of this cluster'; do sleep 1; done")
+	j.run(t, "! "+old+"backup", "a restored copy of this cluster")
+	j.run(t, "until "+old+"problems | grep 'a restored copy of this cluster'; do sleep 1; done")
 	after := j.run(t, "shoal volume backups "+j.databaseVolume(), strings.Fields(before)...)
 	if strings.Contains(after, "another generation") {
 		t.Error("the old hosts have written a backup")
