@@ -69,7 +69,7 @@ func (j *journey) returnOldHosts(t *testing.T) {
 	}
 	const old = "shoal --host ssh://root@h1 "
 	j.run(t, "until "+old+"node ls; do sleep 1; done")
-	j.run(t, "! "+old+"backup", "a restored copy of this cluster")
+	j.run(t, "! "+old+"backup --repo offsite", "a restored copy of this cluster") // a volume may be on a host that is still off
 	j.run(t, "until "+old+"problems | grep 'a restored copy of this cluster'; do sleep 1; done")
 	after := j.run(t, "shoal volume backups "+j.databaseVolume(), strings.Fields(before)...)
 	if strings.Contains(after, "another generation") {
