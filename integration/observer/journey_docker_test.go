@@ -96,7 +96,7 @@ func (j *journey) createCluster(t *testing.T) {
 }
 
 // forgetsVolume reports whether the database has no volumes key, as in one of the runs.
-func (j *journey) forgetsVolume() bool { return len(j.lost) == 1 || len(j.lost) == 0 && len(j.hosts) == 1 }
+func (j *journey) forgetsVolume() bool { return max(len(j.lost), len(j.hosts)) == 1 }
 
 func (j *journey) databaseVolume() string {
 	if j.forgetsVolume() {
