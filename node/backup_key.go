@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"slices"
 
+	"shoal/core/backupkey"
 	"shoal/internal/apierr"
 	"shoal/internal/host/durable"
 	"shoal/internal/net/pki"
-	"shoal/manager/controller/ca"
 	"shoal/node/statedir"
 	"shoal/raftstore/state"
 )
@@ -58,7 +58,7 @@ func (m *member) backUpIfLast() (othersHaveState bool) {
 func (n *Node) backupKeyFor(clusterID, given string) ([]byte, error) {
 	unlockKey, errUnlock := pki.ParseUnlockKey(given)
 	if given != "" && errUnlock != nil {
-		return ca.ParseBackupKey(given)
+		return backupkey.Parse(given)
 	}
 	path := n.cfg.dir().BackupKey(clusterID)
 	if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {

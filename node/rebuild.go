@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"shoal/api/volumespec"
+	"shoal/core/backupkey"
 	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/manager/controller/ca"
 	"shoal/manager/controller/volume/operation"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
@@ -30,7 +30,7 @@ func (n *Node) handleRebuild(w http.ResponseWriter, r *http.Request) (used volum
 	if err != nil {
 		return used, apierr.Invalid("invalid request body: expected a JSON object with URL, Password and Key")
 	}
-	key, err := ca.ParseBackupKey(in.Key)
+	key, err := backupkey.Parse(in.Key)
 	if err != nil {
 		return used, err
 	}

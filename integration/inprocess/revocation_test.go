@@ -11,9 +11,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/core/backupkey"
 	"shoal/integration/harness"
 	"shoal/internal/net/pki"
-	"shoal/manager/controller/ca"
 	"shoal/raftstore"
 )
 
@@ -22,7 +22,7 @@ func unlistedCertificate(t *testing.T, file, keyFile, name string) (flags string
 	t.Helper()
 	text, err := os.ReadFile(keyFile)
 	harness.Must(t, err)
-	key, err := ca.ParseBackupKey(strings.TrimSpace(string(text)))
+	key, err := backupkey.Parse(strings.TrimSpace(string(text)))
 	harness.Must(t, err)
 	data, err := os.ReadFile(file)
 	harness.Must(t, err)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"shoal/manager/controller/ca"
+	"shoal/core/backupkey"
 	"shoal/node/statedir"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
@@ -62,7 +62,7 @@ func checkView(t *testing.T, v *state.View, changes []Change) {
 
 func TestBackupsOpen(t *testing.T) {
 	Each(t, 1, func(t *testing.T, f Fixture) {
-		key, err := ca.ParseBackupKey(string(f.Read(t, "backup.key")))
+		key, err := backupkey.Parse(string(f.Read(t, "backup.key")))
 		must(t, err)
 		header, v, err := raftstore.OpenBackup(bytes.NewReader(f.Read(t, "backup")), key)
 		must(t, err)

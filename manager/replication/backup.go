@@ -14,9 +14,9 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/core/backupkey"
 	"shoal/internal/backoff"
 	"shoal/internal/host/durable"
-	"shoal/manager/controller/ca"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
@@ -38,7 +38,7 @@ func BackupKeyText(v *state.View) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return ca.BackupKeyText(key), nil
+	return backupkey.Text(key), nil
 }
 
 func backupKey(v *state.View) ([]byte, error) {
@@ -74,7 +74,7 @@ func (b *Backups) EnsureKey(ctx context.Context) error {
 			return nil, nil
 		}
 		next := *c
-		next.BackupKey = ca.NewBackupKey()
+		next.BackupKey = backupkey.New()
 		return []state.Change{state.Put(&next)}, nil
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"shoal/cli/load/chart/yamlnode"
 	"shoal/cli/localfile"
+	"shoal/core/backupkey"
 	"shoal/core/volumerpc"
 	"shoal/internal/text/textfile"
 )
@@ -67,6 +68,9 @@ func parse(text string) (File, error) {
 	}
 	if err := decode(documents[0], f.fields()); err != nil {
 		return f, err
+	}
+	if _, err := backupkey.Parse(f.BackupKey); err != nil {
+		return f, errors.New("backup_key is incomplete or damaged; copy the file again from where you keep it")
 	}
 	_, err := volumerpc.ParseEnv(f.Credentials, "credentials")
 	return f, err

@@ -8,10 +8,12 @@ import (
 	"testing"
 )
 
+const testKey = "SHBKUP-1-hunter2hunter2hunter2hunter2hunter2hunter2A"
+
 func sample() File {
 	return File{
 		Cluster: "c1", Repository: "s3:s3.example.com/backups", Password: "hunter2",
-		Credentials: "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=hunter2\n", BackupKey: "key-hunter2",
+		Credentials: "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=hunter2\n", BackupKey: testKey,
 	}
 }
 
@@ -66,16 +68,17 @@ func TestErrorsQuoteNoSecret(t *testing.T) {
 	good := marshal(t, sample())
 	edit := func(old, text string) string { return strings.Replace(good, old, text, 1) }
 	for text, want := range map[string]string{
-		"":                                  "it is empty",
-		"hunter2":                           "not a file from",
-		good + "---\n" + good:               "several YAML documents",
-		good + "hunter2: x\n":               "unknown key",
-		good + "password: hunter2\n":        "password is set twice",
-		edit("backup_key: key-hunter2", ""): "backup_key is missing",
-		edit(": hunter2", ":"):              "password is missing",
-		edit(": hunter2", ": [hunter2]"):    "password must be text",
-		edit(": hunter2", ": *hunter2"):     "invalid YAML",
-		edit("KEY=hunter2", "KEY hunter2"):  "line 2 of credentials",
+		"":                                 "it is empty",
+		"hunter2":                          "not a file from",
+		good + "---\n" + good:              "several YAML documents",
+		good + "hunter2: x\n":              "unknown key",
+		good + "password: hunter2\n":       "password is set twice",
+		edit("backup_key: "+testKey, ""):   "backup_key is missing",
+		edit(testKey, testKey[:30]):        "backup_key is incomplete",
+		edit(": hunter2", ":"):             "password is missing",
+		edit(": hunter2", ": [hunter2]"):   "password must be text",
+		edit(": hunter2", ": *hunter2"):    "invalid YAML",
+		edit("KEY=hunter2", "KEY hunter2"): "line 2 of credentials",
 	} {
 		_, err := Read("-", strings.NewReader(text))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {

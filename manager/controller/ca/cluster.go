@@ -10,6 +10,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/core/backupkey"
 	"shoal/internal/id"
 	"shoal/internal/net/pki"
 	"shoal/raftstore/state"
@@ -71,7 +72,7 @@ func NewCluster(ctx context.Context, f Founding, now time.Time) (*state.Cluster,
 		RootKey:    root.KeyPEM,
 		TokenKey:   tokenKey,
 		GossipKeys: [][]byte{newSecret()}, GossipKeyAt: now,
-		BackupKey: NewBackupKey(),
+		BackupKey: backupkey.New(),
 		MeshPool:  mesh,
 
 		OverlayKeys: [][]byte{newSecret()}, OverlayKeyAt: now,
