@@ -15,6 +15,9 @@ const KindBackupRepository Kind = "backuprepository"
 // OperationBackup is the Type of a VolumeOperation that backs up a volume or, without parts, the cluster.
 const OperationBackup = "backup"
 
+// OperationImageRestore is the Type of a VolumeOperation that loads the built images from a repository.
+const OperationImageRestore = "image-restore"
+
 // The types of the other operations that a claim can schedule.
 const (
 	OperationSnapshot = "snapshot"

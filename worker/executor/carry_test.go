@@ -108,6 +108,7 @@ func TestImageThatNoNodeHas(t *testing.T) {
 	}{
 		{"nowhere", errdefs.ErrNotFound.WithMessage("no node has it"), time.Second, taskstate.Rejected, "no node has it: rebuild it with 'shoal stack deploy'"},
 		{"a node is away", away, time.Minute, taskstate.Preparing, "h3 does not answer"},
+		{"a long restore", errdefs.ErrConflict, time.Hour, taskstate.Preparing, "being restored from a backup"},
 		{"it stays away", away, 5 * time.Minute, taskstate.Rejected, "for 2m0s: no node that answers has it, and h3 does not answer: rebuild it"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

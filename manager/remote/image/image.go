@@ -163,7 +163,7 @@ func (i *Images) awaitNeed(ctx context.Context, nodeID, imageID string) error {
 
 // open finds a node that has the image and begins to read it there. Nodes that
 // run it are asked first, then managers, for images are built there, then all.
-// A preferred node comes before them.
+// A preferred node comes before them. errdefs.ErrConflict means that a restore may yet bring the image.
 func (i *Images) open(
 	ctx context.Context, nodeID, imageID, preferred string, read func(holder string) (io.ReadCloser, error),
 ) (holder string, archive io.ReadCloser, err error) {
@@ -173,7 +173,8 @@ func (i *Images) open(
 	if err := i.awaitNeed(ctx, nodeID, imageID); err != nil {
 		return "", nil, err
 	}
-	found := candidates(i.Store.View(), nodeID, imageID).preferring(preferred)
+	view := i.Store.View()
+	found := candidates(view, nodeID, imageID).preferring(preferred)
 	silent := found.down
 	for _, group := range found.groups {
 		rand.Shuffle(len(group), func(a, b int) { group[a], group[b] = group[b], group[a] })
@@ -195,7 +196,19 @@ func (i *Images) open(
 	if ctx.Err() != nil {
 		return "", nil, ctx.Err()
 	}
+	if isRestoringImages(view) {
+		return "", nil, apierr.Conflict("the built images are being restored from a backup")
+	}
 	return "", nil, i.nowhere(silent)
+}
+
+func isRestoringImages(v *state.View) bool {
+	for op := range v.ActiveVolumeOperations() {
+		if op.Type == state.OperationImageRestore {
+			return true
+		}
+	}
+	return false
 }
 
 // search asks nodes whether they have the image, and returns the first that says

@@ -117,6 +117,15 @@ func TestNowhereIsFinalOnceAllHaveAnswered(t *testing.T) {
 	}
 }
 
+func TestImageThatIsBeingRestoredIsNotMissing(t *testing.T) {
+	store := world()
+	store.Apply(state.Delete(state.KindNode, "n3"), state.Put(&state.VolumeOperation{ID: "op", Type: state.OperationImageRestore}))
+	_, err := New(Config{Store: store, Open: (&engines{}).open}).Source(t.Context(), "n1", testID)
+	if !errdefs.IsConflict(err) {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestBrokenTransferDoesNotLookWhole(t *testing.T) {
 	images := New(Config{Store: world(), Open: (&engines{have: map[string]string{"n2": "break"}}).open})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { images.Serve(w, r, "n1", testID) }))

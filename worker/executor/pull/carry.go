@@ -1,6 +1,7 @@
 package pull
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,9 @@ import (
 
 // FetchFunc opens an image that another node has, as docker save writes it.
 type FetchFunc func(ctx context.Context, imageID string) (io.ReadCloser, error)
+
+// errRestoring makes a task wait for as long as the restore takes.
+var errRestoring = fmt.Errorf("the built images are being restored from a backup: %w", errdefs.ErrUnavailable)
 
 // Peers are the ways to get an image from another node. Each may be nil.
 type Peers struct {
@@ -67,14 +71,12 @@ func (p *Puller) ensureCarried(ctx context.Context, r Request) error {
 		return err
 	}
 	key := flightKey{image: r.ID, must: true, carried: true}
-	if err := p.patient(key, p.join(ctx, key, "", false)); err != nil {
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		return explainCarried(err, r)
+	failure := p.patient(key, p.join(ctx, key, "", false))
+	if ctx.Err() != nil {
+		return ctx.Err()
 	}
-	if local, err = p.builtImage(ctx, r.ID); err != nil {
-		return explainCarried(err, r)
+	if local, err = p.builtImage(ctx, r.ID); err != nil { // also after a failure, because a restore may have loaded it here
+		return explainCarried(cmp.Or(failure, err), r)
 	}
 	// Without a name an image is the first that docker image prune removes.
 	if err := p.engine.Tag(ctx, local.ID, r.Image); err != nil {
@@ -101,6 +103,9 @@ func (p *Puller) load(ctx context.Context, id string, fetch FetchFunc) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	archive, err := fetch(ctx, id)
+	if errdefs.IsConflict(err) {
+		return errRestoring
+	}
 	if err != nil {
 		return err
 	}
@@ -115,7 +120,7 @@ func (p *Puller) load(ctx context.Context, id string, fetch FetchFunc) error {
 func (p *Puller) patient(key flightKey, err error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err == nil || !enginerr.Temporary(err) {
+	if err == nil || !enginerr.Temporary(err) || errors.Is(err, errRestoring) {
 		delete(p.failing, key)
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api"
 	"shoal/api/runspec"
 	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
@@ -36,7 +37,9 @@ func (s session) eachImage(v *state.View, fn func(volumerpc.ArchiveRequest) erro
 			stored[e.Image] = e.ID
 		}
 	}
-	for _, image := range query.BuiltImages(v) {
+	images := query.BuiltImages(v)
+	slices.SortStableFunc(images, func(a, b api.BuiltImage) int { return len(b.Current) - len(a.Current) }) // tasks may wait for these
+	for _, image := range images {
 		err := fn(volumerpc.ArchiveRequest{Repository: s.repository, Image: image.ID, BackupID: stored[image.ID]})
 		switch {
 		case err == nil:

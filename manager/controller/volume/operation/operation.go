@@ -36,7 +36,7 @@ const (
 
 	// These have no parts, like a backup or a verification of the cluster's state.
 	typePrune   = "prune"
-	typeImages  = "image-restore"
+	typeImages  = state.OperationImageRestore
 	typeRebuild = "rebuild"
 )
 

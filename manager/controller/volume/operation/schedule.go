@@ -70,7 +70,7 @@ func (pl *Planner) applyRepository(name string) (due time.Time, refused *state.V
 	}
 	ops := clusterOperations(pl.v, name)
 	if pl.v.Cluster().Rebuilding && !slices.ContainsFunc(ops, func(op *state.VolumeOperation) bool { return op.Type == typeImages }) {
-		// Tasks would use up their restarts if their images waited for the user's command.
+		// Tasks would fail if their images waited for the user's command.
 		pl.start(&state.VolumeOperation{Type: typeImages, Background: true, Repository: &r.Spec.Repository}, nil)
 	}
 	pl.dropPast(ops, false)
