@@ -23,7 +23,8 @@ const oldManagerWait = 2 * time.Second
 
 // checkOldCluster refuses a rebuild while a manager of the backup's cluster responds. It calls all nodes, because
 // any may have been promoted since. New hosts may have their addresses, but not their node IDs. It returns the
-// changes that mark the unreachable nodes as down, so that the rebuild need not wait for their heartbeats.
+// changes that mark the unreachable managers as down, so that the rebuild need not wait for their heartbeats.
+// Workers get that time, because one that has survived has newer data than its backups.
 func (n *Node) checkOldCluster(ctx context.Context, backup *state.View) (down []state.Change, _ error) {
 	root, err := pki.ParseCert(backup.Cluster().RootCert)
 	if err != nil {
@@ -50,7 +51,8 @@ func (n *Node) checkOldCluster(ctx context.Context, backup *state.View) (down []
 			return nil, apierr.Conflict(`the old cluster still runs: its manager %s responds at %s; `+
 				`switch its hosts off, or keep it and add this host with "shoal node add"`, query.HostnameOf(backup, managers[i]), old.Addr)
 		}
-		if old.ID != self && !old.ViaTunnel && isUnreachable(errs[i]) {
+		wasManager := old.Spec.Role == swarm.NodeRoleManager
+		if wasManager && old.ID != self && !old.ViaTunnel && isUnreachable(errs[i]) {
 			next := *old
 			next.Status.State = swarm.NodeStateDown
 			next.DownSince = time.Now().UTC()
