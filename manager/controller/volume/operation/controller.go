@@ -26,7 +26,8 @@ import (
 // An operation gives up when its step has been failing for this long without progress.
 const (
 	patience = 10 * time.Minute // enough for a reboot
-	// shortPatience applies while tasks are held down, and to background operations.
+	// shortPatience applies while tasks are held down, to background operations, and to the backup of a node that is down,
+	// behind which "shoal backup" has other volumes.
 	shortPatience = time.Minute
 )
 
@@ -240,7 +241,8 @@ func (c *Controller) failed(ctx context.Context, op *state.VolumeOperation, caus
 	}
 	if errdefs.IsUnavailable(cause) || errdefs.IsDeadlineExceeded(cause) || errdefs.IsCanceled(cause) {
 		limit := patience
-		if op.Background || !op.HeldAt.IsZero() {
+		hasLostSource := op.Type == typeBackup && !clusterWide(op) && down(c.config.Store.View(), op.Parts[0].From.NodeID)
+		if op.Background || !op.HeldAt.IsZero() || hasLostSource {
 			limit = shortPatience
 		}
 		if time.Since(since) < limit {

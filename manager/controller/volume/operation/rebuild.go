@@ -3,7 +3,6 @@ package operation
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -110,7 +109,7 @@ func (pl *Planner) RestoreLost(listings []Listing) []*state.VolumeOperation {
 			continue
 		}
 		if !isLost(pl.v, p) {
-			notes.WriteString(pl.restoreOrphan(p, listings))
+			pl.restoreOrphan(p, listings)
 			continue
 		}
 		backup, err := newestBackup(pl.v, p, listings)
@@ -122,39 +121,44 @@ func (pl *Planner) RestoreLost(listings []Listing) []*state.VolumeOperation {
 			err = pl.restoreLost(p, backup)
 		}
 		if err != nil {
-			pl.start(&state.VolumeOperation{Type: typeRestore, Parts: []state.VolumePart{pl.part(p)}, Done: true, Error: err.Error()}, nil)
+			pl.failRestore(pl.part(p), err)
 		}
 	}
 	r, stateAt := newestState(pl.v, listings)
 	if r != nil {
 		pl.start(&state.VolumeOperation{Type: typeImages, Repository: r}, nil)
 	}
-	notes.WriteString(pl.rerunJobs() + unknownVolumes(pl.v, listings, stateAt))
+	pl.reportUnknownVolumes(listings, stateAt)
+	notes.WriteString(pl.rerunJobs())
 	pl.start(&state.VolumeOperation{Type: typeRebuild, Result: notes.String()}, nil)
 	return pl.planned
 }
 
+func (pl *Planner) failRestore(part state.VolumePart, err error) {
+	pl.start(&state.VolumeOperation{Type: typeRestore, Parts: []state.VolumePart{part}, Done: true, Error: err.Error()}, nil)
+}
+
 // restoreOrphan gives the data that a global service had on a lost node to the node that replaces it in a rebuild.
-func (pl *Planner) restoreOrphan(p *state.PersistentVolume, listings []Listing) (warning string) {
+func (pl *Planner) restoreOrphan(p *state.PersistentVolume, listings []Listing) {
 	isLocal := p.Live() && p.Location.Driver.Local()
 	if !pl.v.Cluster().Rebuilding || !isLocal || !binding.IsOrphan(pl.v, p) || p.BackupAt.IsZero() {
-		return ""
+		return
 	}
 	backup, err := newestBackup(pl.v, p, listings)
 	if err == nil {
 		err = pl.restoreOnReplacement(p, backup)
 	}
 	if err != nil {
-		return fmt.Sprintf("; warning: did not restore volume %s of a global service: %v", pl.ref(p), err)
+		pl.failRestore(pl.part(p), err)
 	}
-	return ""
 }
 
 func (pl *Planner) restoreOnReplacement(p *state.PersistentVolume, backup Located) error {
 	n, _ := pl.findTarget(p.Hostname)
 	isArriving := func(other *state.PersistentVolume) bool { return other.Name == p.Name }
 	if n == nil || binding.HasCopyOn(pl.v, p, n.ID) || slices.ContainsFunc(pl.arriving(n.ID), isArriving) {
-		return errors.New("no node is left for it")
+		return fmt.Errorf(`it belongs to a global service, and no node is left for it; to get its files, run "shoal volume restore --from %s NAME"`,
+			query.BackupName(pl.v, p))
 	}
 	if err := pl.checkUnattended(p, backup); err != nil {
 		return err
@@ -164,8 +168,9 @@ func (pl *Planner) restoreOnReplacement(p *state.PersistentVolume, backup Locate
 	return err
 }
 
-// unknownVolumes warns of the volumes that were created and backed up after the last backup of the state.
-func unknownVolumes(v *state.View, listings []Listing, stateAt time.Time) (warnings string) {
+// reportUnknownVolumes fails for the volumes that were created and backed up after the last backup of the state.
+func (pl *Planner) reportUnknownVolumes(listings []Listing, stateAt time.Time) {
+	v := pl.v
 	known := map[string]bool{}
 	for p := range v.PersistentVolumes("") {
 		known[lookupName(query.BackupName(v, p))] = true
@@ -175,12 +180,11 @@ func unknownVolumes(v *state.View, listings []Listing, stateAt time.Time) (warni
 			name := lookupName(b.Volume)
 			if v.Cluster().Rebuilding && isOwnBackup(v, b) && b.TakenAt.After(stateAt) && !known[name] {
 				known[name] = true
-				warnings += fmt.Sprintf(`; warning: volume %s is newer than the restored state, `+
-					`run "shoal volume restore %[1]s --repo %s" before you deploy its stack`, name, l.repository.Name)
+				pl.failRestore(state.VolumePart{Ref: name}, fmt.Errorf(`it is newer than the restored state; `+
+					`run "shoal volume restore %s --repo %s" before you deploy its stack`, name, l.repository.Name))
 			}
 		}
 	}
-	return warnings
 }
 
 // newestState returns the repository with the newest backup of the cluster's state, or nil, and the time of that backup.

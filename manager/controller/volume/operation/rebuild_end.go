@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"shoal/api/volumespec"
 	"shoal/core/volumerpc"
+	"shoal/manager/plan/control"
 	"shoal/manager/plan/query"
 	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
@@ -73,16 +75,18 @@ func planRebuildEnd(v *state.View, rebuild *state.VolumeOperation) []state.Chang
 	return changes
 }
 
-// emptyCache gives up a lost volume that its user has left out of the backups. Outside a rebuild, its node may return with the data.
+// emptyCache gives up a lost volume with the label of a cache. Outside a rebuild, its node may return with the data.
+// A claim that turns its backups off may have them by other means.
 func (pl *Planner) emptyCache(p *state.PersistentVolume) (note string) {
-	if !pl.v.Cluster().Rebuilding || !query.IsLeftOutOfBackups(pl.v, p) {
+	isCache := query.IsLeftOutOfBackups(pl.v, p) && !query.Deref(pl.v.ClaimOf(p)).Spec.Backup.IsOff()
+	if !pl.v.Cluster().Rebuilding || !isCache {
 		return ""
 	}
-	next, trashed := binding.Emptied(p, pl.newID(), "replaced by an empty volume", binding.ReplacedExpiry(pl.v, p, pl.now))
-	pl.changes = append(pl.changes, binding.TrashStandby(pl.v, p, pl.now)...)
-	pl.put(next)
-	if trashed != nil {
-		pl.put(trashed)
+	changes, err := control.PlanVolumeRebind(pl.v, p.ID, volumespec.Rebind{Empty: true}, pl.newID(), pl.now)
+	if err != nil {
+		pl.failRestore(pl.part(p), err)
+		return ""
 	}
+	pl.changes = append(pl.changes, changes...)
 	return fmt.Sprintf("; volume %s starts empty, because it is left out of backups", pl.ref(p))
 }

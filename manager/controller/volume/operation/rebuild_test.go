@@ -76,6 +76,7 @@ func TestRebuildEmptiesCachesAndKeepsOtherVolumesWithoutABackup(t *testing.T) {
 		w.addVolume("cache", func(_ *state.PersistentVolume, c *volumespec.Claim) {
 			c.Labels = map[string]string{volumespec.LabelBackup: "false"}
 		})
+		w.addVolume("media", func(_ *state.PersistentVolume, c *volumespec.Claim) { c.Backup = &volumespec.BackupPolicy{To: "none"} })
 		elapse(10 * time.Minute)
 		w.power("a", false)
 		w.addVolume("staging", usedBy("staging.1"))
@@ -89,9 +90,48 @@ func TestRebuildEmptiesCachesAndKeepsOtherVolumesWithoutABackup(t *testing.T) {
 		if cache, staging := w.volume("cache"), w.volume("staging"); cache.Location.ID != "" || staging.Location.NodeID != "a" {
 			t.Errorf("got %+v and %+v", cache, staging)
 		}
+		if media := w.volume("media"); media.Location.NodeID != "a" {
+			t.Errorf("a volume that may have other backups was given up: %+v", media)
+		}
 		if w.View().Cluster().Rebuilding {
 			t.Error("the backups are still paused")
 		}
+	})
+}
+
+func TestRebuildFailsForAVolumeThatIsNewerThanTheState(t *testing.T) {
+	withRepository(t, func(w *world) {
+		elapse(time.Minute)
+		w.addVolume("new")
+		w.run(backUp("new", volumespec.Repository{Name: "offsite"}))
+		w.Apply(append(PlanRebuild(w.View()), state.Delete(state.KindPersistentVolume, w.volume("new").ID))...)
+		elapse(time.Minute)
+		w.restoreLost()
+		restores := slices.Collect(w.View().OperationsOfVolume(""))
+		if len(restores) != 1 {
+			t.Fatalf("got %+v", restores)
+		}
+		wantError(t, restores[0].Error, `"shoal volume restore new --repo offsite"`)
+		elapse(time.Hour)
+		if w.View().Cluster().Rebuilding {
+			t.Error("the backups are still paused")
+		}
+	})
+}
+
+func TestBackupEndsWhenItsNodeGoesDown(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.addVolume("db")
+		elapse(time.Hour)
+		op := w.start(func(pl *Planner) (*state.VolumeOperation, error) {
+			return pl.Backup("db", volumespec.Repository{Name: "offsite"})
+		})
+		w.power("a", false)
+		elapse(time.Second)
+		if op = w.View().VolumeOperation(op.ID); !op.Done {
+			t.Errorf("it still waits: %+v", op)
+		}
+		wantError(t, op.Error, "is down")
 	})
 }
 

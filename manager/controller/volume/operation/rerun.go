@@ -27,7 +27,8 @@ func (pl *Planner) rerunJobs() string {
 				continue
 			}
 			if err := pl.rerun(s); err != nil {
-				fmt.Fprintf(&notes, "; warning: job %s is newer than its stack's data, but cannot run again: %v", s.Spec.Name, err)
+				failure := fmt.Sprintf("job %s is newer than its stack's data, but cannot run again: %v", s.Spec.Name, err)
+				pl.start(&state.VolumeOperation{Type: typeRebuild, Done: true, Error: failure}, nil)
 			} else {
 				fmt.Fprintf(&notes, "; job %s runs again, because its stack's data is older", s.Spec.Name)
 			}

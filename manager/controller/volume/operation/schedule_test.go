@@ -349,14 +349,3 @@ func TestRestoreLostNamesTheVolumesOfANodeThatIsOnlyDown(t *testing.T) {
 		wantError(t, result, "shoal node rm "+n.Description.Hostname+" && shoal volume restore-lost")
 	})
 }
-
-func TestRebuildNamesVolumesThatTheStateLacks(t *testing.T) {
-	withRepository(t, func(w *world) {
-		elapse(time.Minute)
-		w.addVolume("new")
-		w.run(backUp("new", volumespec.Repository{Name: "offsite"}))
-		w.Apply(append(PlanRebuild(w.View()), state.Delete(state.KindPersistentVolume, w.volume("new").ID))...)
-		elapse(time.Minute)
-		wantError(t, w.restoreLost().Result, `"shoal volume restore new --repo offsite"`)
-	})
-}
