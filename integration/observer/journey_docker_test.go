@@ -85,12 +85,14 @@ func (j *journey) install(t *testing.T) {
 	j.run(t, "cd shoal; CGO_ENABLED=0 go run -trimpath ./internal/install -arch "+runtime.GOARCH)
 }
 
+// createCluster adds the third host later. The cluster must then have three managers, and so survive the loss of one.
 func (j *journey) createCluster(t *testing.T) {
-	command := []string{"shoal cluster create"}
-	for _, h := range j.hosts {
-		command = append(command, "root@"+h.Name)
+	if len(j.hosts) == 1 {
+		j.run(t, "shoal cluster create root@h1")
+	} else {
+		j.run(t, "shoal cluster create root@h1 root@h2")
+		j.run(t, "shoal node add root@h3", "a worker, to be promoted to a manager", "root@h3: joining as a manager")
 	}
-	j.run(t, strings.Join(command, " "))
 	j.save(t, "acme.pem", j.authority.APIRoot)
 	j.run(t, "shoal route settings --acme-email admin@example.com --acme-ca-file acme.pem --acme-directory "+j.authority.Directory)
 }

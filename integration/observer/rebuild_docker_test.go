@@ -68,9 +68,10 @@ func (j *journey) returnOldHosts(t *testing.T) {
 		harness.Must(t, lab.System{Host: h}.BootAgain(t.Context(), sshPort))
 	}
 	const old = "shoal --host ssh://root@h1 "
-	j.run(t, "until "+old+"node ls; do sleep 1; done")
-	j.run(t, "! "+old+"backup --repo offsite", "a restored copy of this cluster") // a volume may be on a host that is still off
+	j.run(t, fmt.Sprintf("until %snode ls >nodes && grep -c Ready nodes | grep -x %d; do sleep 1; done", old, len(majority)))
+	j.run(t, "! "+old+"backup", "a restored copy of this cluster")
 	j.run(t, "until "+old+"problems | grep 'a restored copy of this cluster'; do sleep 1; done")
+	// The new cluster's own schedule may have added one.
 	after := j.run(t, "shoal volume backups "+j.databaseVolume(), strings.Fields(before)...)
 	if strings.Contains(after, "another generation") {
 		t.Error("the old hosts have written a backup")

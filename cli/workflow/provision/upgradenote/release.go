@@ -37,6 +37,8 @@ func from120() []note {
 			"changes no exit code and sends no notification."},
 		{fromThenOn, always, "`node add` gives a cluster three managers when it grows to three hosts, and may promote its only worker. " +
 			"`--role worker` avoids that."},
+		{fromThenOn, always, "Scripts need `--allow-local` to store a repository on a node's own disk. On a computer that has a context, " +
+			"they must give `shoal restore` a `--host`."},
 		{fromThenOn, always, "Managers keep the key of their automatic backups, the last one also after `shoal leave --force`. Delete " +
 			"`/var/lib/shoal` before you give that host away."},
 		{fromThenOn, always, "A [snapshot](rollback-data.md) precedes each new image of a volume's writer, and needs as much space as the " +
