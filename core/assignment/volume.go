@@ -3,6 +3,8 @@ package assignment
 import (
 	"slices"
 
+	"github.com/docker/docker/api/types/mount"
+
 	"shoal/api/volumespec"
 	"shoal/core/datapath"
 	"shoal/core/taskstate"
@@ -46,7 +48,7 @@ type Volume struct {
 
 	// Target is set for an anonymous volume, which the main container gets at that path.
 	Target string `json:"target,omitempty"`
-	// HostPath is set for the data behind the bind mounts with that source.
+	// HostPath is set for the data behind the bind mounts with that source, or one inside it.
 	HostPath string `json:"hostPath,omitempty"`
 	// Unchanged asks for a report once the task has written to that directory.
 	Unchanged bool `json:"unchanged,omitempty"`
@@ -61,31 +63,41 @@ func (t Task) Leased() bool {
 	return slices.ContainsFunc(t.Volumes, func(v Volume) bool { return v.Leased })
 }
 
-// VolumeOf returns the tracked volume behind a mount of the task's container, or nil.
-func (t Task) VolumeOf(m taskstate.DataMount) *Volume {
-	i := slices.IndexFunc(t.Volumes, func(v Volume) bool {
-		if v.Location.Driver == volumespec.Host {
-			return v.Location.Path == m.HostPath
+// VolumeOf returns the tracked volume behind a mount of the task's container, or nil. Of nested directories, that is the nearest.
+func (t Task) VolumeOf(m taskstate.DataMount) (found *Volume) {
+	for i, v := range t.Volumes {
+		if v.Location.Driver != volumespec.Host {
+			if m.Volume != "" && v.Location.EngineName == m.Volume {
+				return &t.Volumes[i]
+			}
+			continue
 		}
-		return m.Volume != "" && v.Location.EngineName == m.Volume
-	})
-	if i < 0 {
-		return nil
+		dir := v.Location.Path
+		mayBePart := !m.Private || v.Private // private files may get a volume of their own
+		hasData := dir == m.HostPath || mayBePart && m.LiesIn(dir)
+		if hasData && (found == nil || len(dir) > len(found.Location.Path)) {
+			found = &t.Volumes[i]
+		}
 	}
-	return &t.Volumes[i]
+	return found
 }
 
-// Directories returns the sources of the writable bind mounts in which the task may keep data.
-// A global service has none: it uses the directories of whichever node it is on.
-func (t Task) Directories() (dirs []string) {
+// Directories returns the sources of the writable bind mounts that can become volumes.
+func (t Task) Directories() []string { return t.writableBinds(datapath.HostDirectory) }
+
+// HostData returns the sources of the writable bind mounts in which the task may keep data.
+func (t Task) HostData() []string { return t.writableBinds(datapath.HostData) }
+
+// writableBinds returns none for a global service, which uses the paths of whichever node it is on.
+func (t Task) writableBinds(sourceOf func(mount.Mount) string) (sources []string) {
 	isGlobal := t.Slot == 0 && !t.Job
 	if isGlobal || t.Spec == nil || t.Spec.Task.ContainerSpec == nil {
 		return nil
 	}
 	for _, m := range t.Spec.Task.ContainerSpec.Mounts {
-		if dir := datapath.HostDirectory(m); dir != "" && !m.ReadOnly && !slices.Contains(dirs, dir) {
-			dirs = append(dirs, dir)
+		if source := sourceOf(m); source != "" && !m.ReadOnly && !slices.Contains(sources, source) {
+			sources = append(sources, source)
 		}
 	}
-	return dirs
+	return sources
 }

@@ -31,15 +31,25 @@ func IsTemporary(target string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool { return Within(target, dir) })
 }
 
-// HostDirectory returns the clean source of a bind mount that can hold a service's data, or "".
-// A template names another directory for each task or node, and a mount with propagation is there for other mounts.
+// HostDirectory returns HostData, unless that is a system path, which never becomes a volume.
 func HostDirectory(m mount.Mount) string {
+	if source := HostData(m); !isSystemPath(source) {
+		return source
+	}
+	return ""
+}
+
+// HostData returns the clean source of a bind mount that can hold a service's data, or "". Programs keep data
+// below /etc too, such as certificates. A template names another directory for each task or node, and a mount with
+// propagation is there for other mounts.
+func HostData(m mount.Mount) string {
 	isFixedPath := path.IsAbs(m.Source) && !strings.Contains(m.Source, "{{") && !strings.HasPrefix(m.Source, stackspec.ShippedSource)
 	if m.Type != mount.TypeBind || !isFixedPath || propagates(m.BindOptions) {
 		return ""
 	}
 	source := path.Clean(m.Source)
-	if isSystemPath(source) || strings.HasSuffix(source, ".sock") {
+	isOfHost := isSystemPath(source) && !strings.HasPrefix(source, "/etc/")
+	if isOfHost || strings.HasSuffix(source, ".sock") {
 		return ""
 	}
 	return source

@@ -15,5 +15,6 @@ func TestOneHost(t *testing.T) {
 	s.Alone(t, "GeneratedPassword", generatedPasswordOutlivesTheStack)
 	s.Alone(t, "HealthChecks", healthChecksBetweenSnapshots)
 	s.Alone(t, "FileRestore", replacedFilesComeBack)
+	s.Alone(t, "NestedDirectories", nestedDirectoriesStayTogether)
 	s.Alone(t, "ClusterRestore", restoreReplacesReplicasInTurn)
 }

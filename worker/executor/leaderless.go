@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/api/volumespec"
 	"shoal/core/assignment"
 	"shoal/core/taskstate"
 )
@@ -171,12 +172,15 @@ func (t *task) adaptRestarted(a assignment.Task) assignment.Task {
 	for i := range a.Volumes {
 		a.Volumes[i].Create = false
 	}
-	a.UsedBinds = nil
+	var used []string
 	if a.Spec != nil && a.Slot != 0 { // as for a replacement, a global service may create its directories
 		for _, m := range a.Spec.Task.ContainerSpec.Mounts {
-			a.UsedBinds = append(a.UsedBinds, m.Source)
+			if v := enclosingVolume(a, m); v == nil || v.Location.Driver == volumespec.Host {
+				used = append(used, m.Source)
+			}
 		}
 	}
+	a.UsedBinds = used
 	return a
 }
 

@@ -192,9 +192,12 @@ func isRecorded(t assignment.Task, s *taskstate.Storage) bool {
 		return false
 	}
 	isUnknown := func(dir string) bool { return !slices.Contains(t.UsedBinds, dir) }
-	return !slices.ContainsFunc(s.Remote, isUnknown) && !slices.ContainsFunc(s.Mounts, func(m taskstate.DataMount) bool {
+	return !slices.ContainsFunc(s.Untracked, isUnknown) && !slices.ContainsFunc(s.Mounts, func(m taskstate.DataMount) bool {
 		v := t.VolumeOf(m)
-		return v == nil || m.Private && !v.Private || v.Unchanged && !m.Unchanged
+		if v == nil {
+			return !m.File || isUnknown(m.HostPath)
+		}
+		return m.Private && !v.Private || v.Unchanged && !m.Unchanged
 	})
 }
 

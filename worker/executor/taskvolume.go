@@ -25,7 +25,7 @@ const subpathVersion = "1.45"
 
 // hasVolumes reports whether a task may need Config.TaskVolumes.
 func hasVolumes(t assignment.Task) bool {
-	return hasTaskVolumes(t) || hasMount(t, func(m mount.Mount) bool { return m.VolumeOptions != nil && m.VolumeOptions.Subpath != "" })
+	return hasTaskVolumes(t) || hasMount(t, func(m mount.Mount) bool { return needsSubpath(t, m) })
 }
 
 func hasTaskVolumes(t assignment.Task) bool {

@@ -6,13 +6,16 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/mount"
 
 	"shoal/api/volumespec"
 	"shoal/core/assignment"
+	"shoal/core/datapath"
 	"shoal/internal/apierr"
+	"shoal/internal/host/hostinfo"
 	"shoal/worker/engine"
 )
 
@@ -53,9 +56,39 @@ func trackedVolume(t assignment.Task, m mount.Mount) *assignment.Volume {
 		return v.Source == m.Source && (m.Type == mount.TypeVolume || m.Type == mount.TypeCluster)
 	})
 	if i < 0 {
-		return nil
+		return enclosingVolume(t, m)
 	}
 	return &t.Volumes[i]
+}
+
+// enclosingVolume returns the volume of the nearest directory above the source of a bind mount, or nil. It lacks the
+// data behind a link or a mount point, and that which earlier tasks have reported as untracked.
+func enclosingVolume(t assignment.Task, m mount.Mount) *assignment.Volume {
+	v := volumeAbove(t, m)
+	source := path.Clean(m.Source)
+	if v == nil || slices.Contains(t.UsedBinds, source) || !datapath.Within(v.HostPath, hostinfo.Boundary(source)) {
+		return nil
+	}
+	return v
+}
+
+func volumeAbove(t assignment.Task, m mount.Mount) (nearest *assignment.Volume) {
+	source := datapath.HostDirectory(m)
+	for i, v := range t.Volumes {
+		isAbove := v.HostPath != "" && strings.HasPrefix(source, v.HostPath+"/")
+		if isAbove && (nearest == nil || len(v.HostPath) > len(nearest.HostPath)) {
+			nearest = &t.Volumes[i]
+		}
+	}
+	return nearest
+}
+
+// needsSubpath reports whether a mount is, or may become, that of a part of a volume.
+func needsSubpath(t assignment.Task, m mount.Mount) bool {
+	if v := volumeAbove(t, m); v != nil {
+		return v.Location.Driver != volumespec.Host
+	}
+	return m.VolumeOptions != nil && m.VolumeOptions.Subpath != ""
 }
 
 // withAnonymous adds the tracked anonymous volumes of a task to the mounts of its main container.
@@ -90,7 +123,8 @@ func volumeMounts(t assignment.Task, mounts []mount.Mount) ([]mount.Mount, error
 			continue
 		}
 		if m.Type == mount.TypeBind { // the data has moved into a volume
-			m = mount.Mount{Source: v.Source, Target: m.Target, ReadOnly: m.ReadOnly, VolumeOptions: &mount.VolumeOptions{NoCopy: true}}
+			options := &mount.VolumeOptions{NoCopy: true, Subpath: strings.TrimPrefix(path.Clean(m.Source)[len(v.HostPath):], "/")}
+			m = mount.Mount{Source: v.Source, Target: m.Target, ReadOnly: m.ReadOnly, VolumeOptions: options}
 		}
 		if o := m.VolumeOptions; o != nil && o.Subpath != "" && !filepath.IsLocal(o.Subpath) {
 			return nil, apierr.Invalid("mount %s: subpath %q must be a relative path inside volume %s", m.Target, o.Subpath, m.Source)
@@ -141,7 +175,9 @@ func (e *Executor) admit(ctx context.Context, t assignment.Task, containerID str
 func untrackedDirectories(t assignment.Task) (volumes []assignment.Volume) {
 	for _, dir := range t.Directories() {
 		isShareable, _ := strconv.ParseBool(t.Spec.Task.ContainerSpec.Labels[volumespec.LabelShareable]) // false if it is not set
-		if !isShareable && !t.Job && trackedVolume(t, mount.Mount{Type: mount.TypeBind, Source: dir}) == nil {
+		v := trackedVolume(t, mount.Mount{Type: mount.TypeBind, Source: dir})
+		hasRecord := v != nil && (v.HostPath == dir || v.Location.Driver != volumespec.Host)
+		if !isShareable && !t.Job && !hasRecord {
 			volumes = append(volumes, assignment.Volume{Source: dir, HostPath: dir})
 		}
 	}

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"os"
 	"testing"
 
 	"github.com/containerd/errdefs"
@@ -40,5 +41,30 @@ func TestMountsOfTrackedVolumes(t *testing.T) {
 	subpath.Subpath = "a/../../b"
 	if _, err := volumeMounts(task, []mount.Mount{{Type: mount.TypeVolume, Source: "data", VolumeOptions: subpath}}); !errdefs.IsInvalidArgument(err) {
 		t.Errorf("a subpath that leaves the volume: %v", err)
+	}
+}
+
+func TestNestedBindsFollowTheirDirectory(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Symlink("/elsewhere", dir+"/link"); err != nil {
+		t.Fatal(err)
+	}
+	task := assignment.Task{UsedBinds: []string{dir + "/nas"}, Volumes: []assignment.Volume{
+		{Source: "outer", HostPath: dir}, {Source: "db", HostPath: dir + "/db"},
+	}}
+	for source, want := range map[string]string{
+		"": "outer:", "/a/b/": "outer:a/b", "/db": "db:", "/db/wal": "db:wal", "/dbx": "outer:dbx", "/link/x": "bind", "/nas": "bind", "x": "bind",
+	} {
+		mounts, err := volumeMounts(task, []mount.Mount{{Type: mount.TypeBind, Source: dir + source}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := string(mounts[0].Type)
+		if options := mounts[0].VolumeOptions; options != nil {
+			got = mounts[0].Source + ":" + options.Subpath
+		}
+		if got != want {
+			t.Errorf("%q: got %q, want %q", source, got, want)
+		}
 	}
 }

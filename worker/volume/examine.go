@@ -23,48 +23,102 @@ import (
 )
 
 // Examine implements executor.Storage.
-func (a *Agent) Examine(ctx context.Context, t assignment.Task, containerID string) (s *taskstate.Storage, isComplete bool, _ error) {
+func (a *Agent) Examine(ctx context.Context, t assignment.Task, containerID string) (_ *taskstate.Storage, isComplete bool, _ error) {
 	c, err := a.engine.Storage(ctx, containerID)
 	if err != nil {
 		return nil, false, err
 	}
-	s = &taskstate.Storage{Database: databaseOf(c)}
+	e := examination{agent: a, task: t, container: c, found: &taskstate.Storage{Database: databaseOf(c)}}
 	isComplete = true
 	for _, target := range slices.Sorted(maps.Keys(c.Writable)) {
-		source := c.Writable[target]
-		m := taskstate.DataMount{Target: target, Volume: source, Private: isPrivate(c, target)}
-		if path.IsAbs(source) {
-			m.Volume = ""
-			m.HostPath = source
-		}
-		tracked := t.VolumeOf(m)
-		hasData := tracked != nil
-		isBound := slices.Contains(t.Directories(), m.HostPath)
-		switch {
-		case hasData:
-		case isBound && hostinfo.OnSharedStorage(a.hostPath(m.HostPath)): // its server may be unreachable, so it is not touched
-			s.Remote = append(s.Remote, m.HostPath)
-			continue
-		case isBound && a.mountsDirectoryOnDisk(c, m.HostPath):
-			hasData = hasFile(ctx, a.hostPath(m.HostPath)+"/", func(string, fs.FileInfo) bool { return true })
-		case !t.Job && isOwnAnonymous(c, target) && !datapath.IsTemporary(target):
-			hasData = hasChanged(ctx, c, target)
-			if hasData {
-				a.noteImageFiles(ctx, c, target)
-			}
-		default:
-			continue
-		}
-		mayBeUnchanged := hasData && m.HostPath != "" && s.Database == "" && (tracked == nil || tracked.Unchanged)
-		m.Unchanged = mayBeUnchanged && !hasChangedIn(ctx, c, a.hostPath(m.HostPath)+"/")
-		if hasData {
-			s.Mounts = append(s.Mounts, m)
-		} else if m.Private {
-			s.Unwritten = target
-		}
-		isComplete = isComplete && hasData && !m.Unchanged
+		isFinal := e.examineMount(ctx, target)
+		isComplete = isComplete && isFinal
 	}
-	return s, isComplete, ctx.Err()
+	return e.found, isComplete, ctx.Err()
+}
+
+// examination is the search for data in the writable mounts of a container. Its methods add to found, and
+// report whether a later search would find the same.
+type examination struct {
+	agent     *Agent
+	task      assignment.Task
+	container *engine.Storage
+	found     *taskstate.Storage
+}
+
+func (e examination) examineMount(ctx context.Context, target string) (isFinal bool) {
+	c := e.container
+	source := c.Writable[target]
+	m := taskstate.DataMount{Target: target, Private: isPrivate(c, target)}
+	if path.IsAbs(source) {
+		m.HostPath = source
+		return e.examineBind(ctx, m)
+	}
+	m.Volume = source
+	if e.task.VolumeOf(m) != nil {
+		return e.add(m, true)
+	}
+	if e.task.Job || !isOwnAnonymous(c, target) || datapath.IsTemporary(target) {
+		return true
+	}
+	hasData := hasChanged(ctx, c, target)
+	if hasData {
+		e.agent.noteImageFiles(ctx, c, target)
+	}
+	return e.add(m, hasData)
+}
+
+func (e examination) examineBind(ctx context.Context, m taskstate.DataMount) (isFinal bool) {
+	a := e.agent
+	name := a.hostPath(m.HostPath)
+	if a.cfg.Host == nil { // a simulated host has no mount points
+		m.Boundary = hostinfo.Boundary(name)
+	}
+	tracked := e.task.VolumeOf(m)
+	switch {
+	case tracked != nil && tracked.Location.Path == m.HostPath:
+	case !slices.Contains(e.task.HostData(), m.HostPath):
+		return true
+	case hostinfo.OnSharedStorage(name): // its server may be unreachable, so it is not touched
+		e.found.Untracked = append(e.found.Untracked, m.HostPath)
+		return true
+	case !slices.Contains(e.task.Directories(), m.HostPath):
+		return e.examineSystemPath(ctx, m.HostPath)
+	case a.isOnDisk(m.HostPath, fs.FileMode.IsRegular):
+		m.File = true
+		m.Private = false
+		m.Unchanged = true // the writer of its directory looks for changes
+		e.found.Mounts = append(e.found.Mounts, m)
+		return true
+	case !a.mountsDirectoryOnDisk(e.container, m.HostPath):
+		return true
+	case !hasAnyFile(ctx, name):
+		return e.add(m, false)
+	}
+	mayBeUnchanged := e.found.Database == "" && (tracked == nil || tracked.Unchanged)
+	m.Unchanged = mayBeUnchanged && !hasChangedIn(ctx, e.container, name+"/")
+	return e.add(m, true)
+}
+
+// examineSystemPath ignores files, such as /etc/localtime, which are the host's.
+func (e examination) examineSystemPath(ctx context.Context, source string) (isFinal bool) {
+	if !e.agent.isDirectoryOnDisk(source) {
+		return true
+	}
+	hasData := hasAnyFile(ctx, e.agent.hostPath(source))
+	if hasData {
+		e.found.Untracked = append(e.found.Untracked, source)
+	}
+	return hasData
+}
+
+func (e examination) add(m taskstate.DataMount, hasData bool) (isFinal bool) {
+	if hasData {
+		e.found.Mounts = append(e.found.Mounts, m)
+	} else if m.Private {
+		e.found.Unwritten = m.Target
+	}
+	return hasData && !m.Unchanged
 }
 
 // AnonymousData implements volumerpc.FileAgent.
@@ -116,12 +170,16 @@ func isPrivate(c *engine.Storage, target string) bool {
 }
 
 func (a *Agent) isDirectoryOnDisk(hostPath string) bool {
+	return a.isOnDisk(hostPath, fs.FileMode.IsDir)
+}
+
+func (a *Agent) isOnDisk(hostPath string, hasType func(fs.FileMode) bool) bool {
 	dir := a.hostPath(hostPath)
 	var system unix.Statfs_t
 	isSimulated := a.cfg.Host != nil // its disks are in memory
 	isInMemory := !isSimulated && unix.Statfs(dir, &system) == nil && system.Type == unix.TMPFS_MAGIC
 	info, err := os.Stat(dir)
-	return err == nil && info.IsDir() && !isInMemory
+	return err == nil && hasType(info.Mode()) && !isInMemory
 }
 
 // mountsDirectoryOnDisk includes a directory that the start of the container has yet to create.
@@ -164,6 +222,10 @@ func birthTime(name string) time.Time {
 		s.Btime = s.Ctime
 	}
 	return time.Unix(s.Btime.Sec, int64(s.Btime.Nsec))
+}
+
+func hasAnyFile(ctx context.Context, dir string) bool {
+	return hasFile(ctx, dir+"/", func(string, fs.FileInfo) bool { return true })
 }
 
 // hasFile reports whether a regular file in a tree matches. It follows no symbolic link.

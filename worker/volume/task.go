@@ -42,7 +42,8 @@ func (a *Agent) Prepare(ctx context.Context, v assignment.Volume, m mount.Mount)
 		if err := a.createProtected(ctx, v, m); err != nil {
 			return err
 		}
-		if err := noteOwner(p, v, data); err != nil || data == "" || !v.Create || p.External {
+		mayLackSubpath := v.Create || v.HostPath != ""
+		if err := noteOwner(p, v, data); err != nil || data == "" || !mayLackSubpath || p.External {
 			return err
 		}
 		return makeSubpath(data, m.VolumeOptions, v.Owner)
@@ -103,7 +104,7 @@ func managedOptions(p place, given *mount.VolumeOptions) *mount.VolumeOptions {
 	return o
 }
 
-// makeSubpath creates the subpath of a new volume, which the engine requires to exist.
+// makeSubpath creates the subpath of a new volume, or the directory of a nested bind mount. The engine requires it to exist.
 func makeSubpath(data string, o *mount.VolumeOptions, owner string) error {
 	if o == nil || o.Subpath == "" {
 		return nil

@@ -17,16 +17,39 @@ func OnSharedStorage(path string) bool {
 	return leadsInto(path, sharedMounts(string(mountinfo)))
 }
 
-// sharedMounts returns the mount points of network and cluster file systems: see proc_pid_mountinfo(5).
-func sharedMounts(mountinfo string) (points []string) {
+// Boundary returns the nearest symbolic link or mount point at or above a clean absolute path, or "".
+// It does not access a mount point, whose server may be unreachable.
+func Boundary(path string) (boundary string) {
+	mountinfo, _ := os.ReadFile("/proc/self/mountinfo") // other systems have none
+	points := mountPoints(string(mountinfo), "")
+	shared := sharedMounts(string(mountinfo))
+	dir := "/"
+	for name := range strings.SplitSeq(strings.TrimPrefix(path, "/"), "/") {
+		dir = filepath.Join(dir, name)
+		if leadsInto(dir, shared) {
+			return dir
+		}
+		if _, err := os.Readlink(dir); err == nil || slices.Contains(points, dir) {
+			boundary = dir
+		}
+	}
+	return boundary
+}
+
+// sharedMounts returns the mount points of network and cluster file systems.
+func sharedMounts(mountinfo string) []string {
+	return mountPoints(mountinfo, "nfs", "cifs", "smb", "ceph", "lustre", "gfs2", "ocfs2", "gpfs", "beegfs", "fuse.", "9p", "virtiofs", "autofs")
+}
+
+// mountPoints returns those of the file systems whose type starts with one of kinds: see proc_pid_mountinfo(5).
+func mountPoints(mountinfo string, kinds ...string) (points []string) {
 	const mountPoint = 4
-	kinds := []string{"nfs", "cifs", "smb", "ceph", "lustre", "gfs2", "ocfs2", "gpfs", "beegfs", "fuse.", "9p", "virtiofs", "autofs"}
 	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 	for line := range strings.Lines(mountinfo) {
 		mount, source, _ := strings.Cut(line, " - ")
 		fields := strings.Fields(mount)
-		isShared := slices.ContainsFunc(kinds, func(kind string) bool { return strings.HasPrefix(source, kind) })
-		if isShared && len(fields) > mountPoint {
+		isWanted := slices.ContainsFunc(kinds, func(kind string) bool { return strings.HasPrefix(source, kind) })
+		if isWanted && len(fields) > mountPoint {
 			points = append(points, unescape.Replace(fields[mountPoint]))
 		}
 	}

@@ -18,3 +18,16 @@ func TestPathsIntoSharedStorage(t *testing.T) {
 		}
 	}
 }
+
+func TestBoundary(t *testing.T) {
+	dir := t.TempDir()
+	if err := errors.Join(os.Mkdir(dir+"/plain", 0o700), os.Symlink("plain", dir+"/link")); err != nil {
+		t.Fatal(err)
+	}
+	above := Boundary(dir)
+	for path, want := range map[string]string{"/plain": above, "/missing/x": above, "/link": dir + "/link", "/link/x": dir + "/link"} {
+		if got := Boundary(dir + path); got != want {
+			t.Errorf("%s: got %q, want %q", path, got, want)
+		}
+	}
+}

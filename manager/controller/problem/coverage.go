@@ -69,7 +69,7 @@ func missingBackup(v *state.View, stack string, names []string) condition {
 		c.cause = "no schedule covers " + list
 		c.fix = "shoal cluster finalize # starts the backups of all volumes"
 	default:
-		c.cause = "shoal cannot copy " + list + ": it does not manage the storage of plugins, of driver options, or of such bind mounts"
+		c.cause = "shoal cannot copy " + list + ": it copies volumes and bind directories, but not single files, paths in /etc, or the storage of plugins and servers"
 		c.fix = accept + " # once other tools back it up"
 	}
 	return c

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"shoal/api/volumespec"
+	"shoal/core/datapath"
 	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
 )
@@ -35,7 +36,7 @@ func UncoveredData(v *state.View) (all []Uncovered) {
 }
 
 // untrackedData returns the sources of the writable mounts that never get a volume record: remote volumes
-// of the engine, directories on network file systems, and those of a global service.
+// of the engine, single files, directories below /etc or on network file systems, and those of a global service.
 func untrackedData(v *state.View, s *state.Service) (sources []string) {
 	task := &s.Spec.TaskTemplate
 	if s.OneOff != nil || task.ContainerSpec == nil {
@@ -49,9 +50,14 @@ func untrackedData(v *state.View, s *state.Service) (sources []string) {
 	if volumespec.TurnsBackupsOff(task.ContainerSpec.Labels) {
 		return sources
 	}
-	for _, m := range binding.Directories(task) {
-		if !m.ReadOnly && !binding.HasVolume(v, m.Source) && (s.Spec.Mode.Global != nil || hasUsedBind(v, s, m.HostPath)) {
-			sources = append(sources, m.HostPath)
+	for _, m := range task.ContainerSpec.Mounts {
+		source := datapath.HostData(m)
+		if source == "" || m.ReadOnly || binding.HasVolume(v, binding.DirectoryName(source)) {
+			continue
+		}
+		isOnEachNode := s.Spec.Mode.Global != nil && datapath.HostDirectory(m) != ""
+		if isOnEachNode || hasUsedBind(v, s, source) {
+			sources = append(sources, source)
 		}
 	}
 	return sources

@@ -68,7 +68,8 @@ func IsLongRunning(s *state.Service) bool {
 // OnlyReads reports whether a service mounts a volume read-only.
 func OnlyReads(s *state.Service, p *state.PersistentVolume) bool {
 	task := &s.Spec.TaskTemplate
-	return slices.ContainsFunc(append(binding.Mounts(task), binding.Directories(task)...), func(m binding.Mount) bool { return m.Source == p.Name && m.ReadOnly })
+	mounts := slices.DeleteFunc(append(binding.Mounts(task), binding.Directories(task)...), func(m binding.Mount) bool { return !m.LeadsTo(p) })
+	return len(mounts) > 0 && !slices.ContainsFunc(mounts, func(m binding.Mount) bool { return !m.ReadOnly })
 }
 
 // IsLeftOutOfBackups reports whether a user has turned off the backups of a volume, in its claim or with volumespec.LabelBackup.

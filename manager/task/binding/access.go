@@ -209,7 +209,7 @@ func distinct(services []*state.Service) []*state.Service {
 // mayMount reports whether the tasks of a spec mount p if their slot is bound to it.
 func mayMount(spec *swarm.ServiceSpec, p *state.PersistentVolume) bool {
 	if p.HostPath != "" {
-		return mountsName(spec, p.Name) || slices.ContainsFunc(Directories(&spec.TaskTemplate), func(m Mount) bool { return m.Source == p.Name })
+		return mountsName(spec, p.Name) || slices.ContainsFunc(Directories(&spec.TaskTemplate), func(m Mount) bool { return m.LeadsTo(p) })
 	}
 	if _, isMounted := anonymousMount(&spec.TaskTemplate, p); isMounted {
 		return true

@@ -83,12 +83,15 @@ func implicitMounts(v *state.View, spec *swarm.ServiceSpec, anonymous []*state.P
 		}
 	}
 	for _, m := range Directories(&spec.TaskTemplate) {
+		m.HostPath = TrackedDirectory(v, spec, m.HostPath)
+		if m.HostPath == "" || isGlobal(spec) {
+			continue
+		}
+		m.Source = DirectoryName(m.HostPath)
 		if IsOnEveryNode(v, m.Source) {
 			m.OnNodeLoss = volumespec.Empty
 		}
-		if !isGlobal(spec) && HasVolume(v, m.Source) {
-			mounts = append(mounts, m)
-		}
+		mounts = merge(mounts, m)
 	}
 	if len(mounts) > 0 && failsOver(v, spec) { // its user has chosen to continue on another node
 		for i := range mounts {
@@ -206,7 +209,9 @@ func (r *Request) projectNode() string {
 		return ""
 	}
 	own := r.view.Service(r.task.ServiceID)
-	isOwn := func(dir string) bool { return slices.Contains(own.ProjectDirectories, dir) }
+	isOwn := func(dir string) bool {
+		return slices.ContainsFunc(own.ProjectDirectories, func(o string) bool { return datapath.Within(dir, o) || datapath.Within(o, dir) })
+	}
 	for s := range r.view.ServicesOfStack(stackOf(&own.Spec)) {
 		if isGlobal(&s.Spec) || !slices.ContainsFunc(s.ProjectDirectories, isOwn) {
 			continue

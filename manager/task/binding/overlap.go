@@ -55,7 +55,7 @@ func hasOtherWriter(v *state.View, s *state.Service, source string) bool {
 		if peer.Spec.Name == s.Spec.Name || runsBriefly || peer.Leaving || replicas(&peer.Spec) == 0 || !v.SameImage(peer, current) {
 			continue
 		}
-		if slices.ContainsFunc(slices.Concat(Mounts(&peer.Spec.TaskTemplate), Directories(&peer.Spec.TaskTemplate)), writes) {
+		if slices.ContainsFunc(slices.Concat(DataMounts(v, &peer.Spec), Directories(&peer.Spec.TaskTemplate)), writes) {
 			return true
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/core/assignment"
 	"shoal/core/converge"
+	"shoal/core/datapath"
 	"shoal/core/taskstate"
 	"shoal/core/volumerpc"
 	"shoal/raftstore/state"
@@ -29,10 +30,6 @@ func PlanStorage(draft *state.Draft, taskID string, s *taskstate.Storage, now ti
 	if !acceptsStorage(draft.View(), draft.View().Task(taskID)) {
 		return nil, nil
 	}
-	changes = noteUntracked(draft.View(), draft.View().Task(taskID), s)
-	if err := draft.Add(changes); err != nil {
-		return nil, err
-	}
 	for _, m := range s.Mounts[:min(len(s.Mounts), maxDataMounts)] {
 		v := draft.View()
 		t := v.Task(taskID)
@@ -43,29 +40,63 @@ func PlanStorage(draft *state.Draft, taskID string, s *taskstate.Storage, now ti
 		}
 		changes = append(changes, step...)
 	}
-	return changes, nil
+	notes := noteUntracked(draft.View(), draft.View().Task(taskID), s)
+	return append(changes, notes...), draft.Add(notes)
 }
 
 // noteUntracked records the mounts that have no volume, but matter to later tasks. These must not create an empty
-// directory on a node that lacks a network file system, nor start before a database has had its chance to write.
-func noteUntracked(v *state.View, t *state.Task, s *taskstate.Storage) []state.Change {
-	next := *t
-	var remote []string
-	for _, m := range Directories(&v.Revision(t.ServiceID, t.Revision).Spec.TaskTemplate) {
-		if slices.Contains(s.Remote, m.HostPath) {
-			remote = append(remote, m.HostPath)
+// directory on a node that lacks the data, nor start before a database has had its chance to write.
+func noteUntracked(v *state.View, t *state.Task, s *taskstate.Storage) (changes []state.Change) {
+	untracked, nested := sortBinds(v, t, s)
+	isNested := func(source string) bool { return slices.Contains(nested, path.Clean(source)) }
+	for earlier := range v.TasksOfSlot(t.ServiceID, t.Slot) { // they may be from before the directory was tracked
+		if earlier.ID != t.ID && slices.ContainsFunc(earlier.UsedBinds, isNested) {
+			next := *earlier
+			next.UsedBinds = slices.DeleteFunc(slices.Clone(earlier.UsedBinds), isNested)
+			changes = append(changes, state.Put(&next))
 		}
 	}
-	next.UsedBinds = slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.UsedBinds, remote))))
+	next := *t
+	used := slices.DeleteFunc(slices.Concat(t.UsedBinds, untracked), isNested)
+	next.UsedBinds = slices.Compact(slices.Sorted(slices.Values(used)))
 	next.HasEmptyVolume = s.Unwritten != ""
 	if s.Database != "" {
 		next.Unwritten = slugOf(s.Unwritten)
 	}
-	isSame := next.Unwritten == t.Unwritten && next.HasEmptyVolume == t.HasEmptyVolume
-	if len(next.UsedBinds) <= len(t.UsedBinds) && isSame {
-		return nil
+	isSame := next.Unwritten == t.Unwritten && next.HasEmptyVolume == t.HasEmptyVolume && slices.Equal(next.UsedBinds, t.UsedBinds)
+	if isSame {
+		return changes
 	}
-	return []state.Change{state.Put(&next)}
+	return append(changes, state.Put(&next))
+}
+
+// sortBinds returns the sources of the bind mounts that have data but no volume, and of those inside the task's volumes.
+func sortBinds(v *state.View, t *state.Task, s *taskstate.Storage) (untracked, nested []string) {
+	container := v.Revision(t.ServiceID, t.Revision).Spec.TaskTemplate.ContainerSpec
+	if container == nil {
+		return nil, nil
+	}
+	for _, bind := range container.Mounts {
+		source := datapath.HostData(bind)
+		if source == "" {
+			continue
+		}
+		var m taskstate.DataMount
+		if i := slices.IndexFunc(s.Mounts, func(m taskstate.DataMount) bool { return m.HostPath == source }); i >= 0 {
+			m = s.Mounts[i]
+		}
+		encloses := func(tv state.TaskVolume) bool {
+			dir := v.PersistentVolume(tv.VolumeID).HostPath
+			return dir != "" && dir != source && m.LiesIn(dir)
+		}
+		switch {
+		case slices.ContainsFunc(t.Volumes, encloses):
+			nested = append(nested, source)
+		case m.File || slices.Contains(s.Untracked, source):
+			untracked = append(untracked, source)
+		}
+	}
+	return untracked, nested
 }
 
 // acceptsStorage is false while the records may be older than what the task reports, or the reverse.
@@ -108,11 +139,14 @@ func (r report) plan(database string) []state.Change {
 	if p == nil {
 		return nil
 	}
+	i = slices.IndexFunc(task.Volumes, func(tv state.TaskVolume) bool { return tv.VolumeID == p.ID })
 	if i < 0 {
 		i = len(task.Volumes)
 		task.Volumes = append(task.Volumes, state.TaskVolume{Source: p.Name, VolumeID: p.ID, LocationID: p.Location.ID, Target: p.Target})
 	}
-	task.Volumes[i].Private = task.Volumes[i].Private || r.mount.Private
+	r.mount.Private = r.mount.Private || task.Volumes[i].Private // it may have several mounts of the volume
+	task.Volumes[i].Private = r.mount.Private
+	task.Volumes[i].ReadOnly = task.Volumes[i].ReadOnly && r.mount.HostPath == "" // it was bound as the reader of another part
 	if isNew := r.view.PersistentVolume(p.ID) == nil; isNew && p.HostPath != "" {
 		p, changes = r.bindReaders(p, changes)
 	}
@@ -158,12 +192,15 @@ func (r report) withWriter(p *state.PersistentVolume, database string) *state.Pe
 // trackDirectory returns the node's copy of a host directory, with the task's slot.
 func (r report) trackDirectory() (p *state.PersistentVolume, others []state.Change) {
 	spec := &r.revision.Spec
-	dir := r.mount.HostPath
-	name := DirectoryName(dir)
-	isWritten := func(m Mount) bool { return m.HostPath == dir && !m.ReadOnly }
+	isWritten := func(m Mount) bool { return m.HostPath == r.mount.HostPath && !m.ReadOnly }
 	if isGlobal(spec) || !slices.ContainsFunc(Directories(&spec.TaskTemplate), isWritten) {
 		return nil, nil
 	}
+	dir := r.directory()
+	if dir == "" {
+		return nil, nil
+	}
+	name := DirectoryName(dir)
 	for existing := range r.view.VolumesNamed(name) {
 		if existing.Live() && existing.Location.NodeID == r.task.NodeID {
 			p = existing
@@ -178,7 +215,7 @@ func (r report) trackDirectory() (p *state.PersistentVolume, others []state.Chan
 	key := slotKey(spec, r.slot)
 	previous := r.view.VolumeOfSlot(name, key)
 	switch {
-	case !r.isAt(p): // the node has a copy that was moved or restored there
+	case p.Location.Driver != volumespec.Host: // the node has a copy that was moved or restored there
 		return nil, nil
 	case previous == nil || previous.ID == p.ID:
 		return WithSlot(p, key), nil
@@ -190,14 +227,15 @@ func (r report) trackDirectory() (p *state.PersistentVolume, others []state.Chan
 
 // bindReaders binds the tasks that already read a new host directory, so that they follow its data. Writers report for themselves.
 func (r report) bindReaders(p *state.PersistentVolume, changes []state.Change) (*state.PersistentVolume, []state.Change) {
-	isRead := func(m Mount) bool { return m.HostPath == p.HostPath && m.ReadOnly }
 	for t := range r.view.TasksOfNode(r.task.NodeID) {
 		revision := r.view.Revision(t.ServiceID, t.Revision)
 		if revision == nil || t.Status.State.Terminal() || isGlobal(&revision.Spec) || revision.Spec.Labels[stackspec.OneOffLabel] != "" {
 			continue
 		}
+		mayReadPart := revision.Spec.Name == r.revision.Spec.Name || inOneStack(&revision.Spec, &r.revision.Spec)
+		isRead := func(m Mount) bool { return m.ReadOnly && (m.HostPath == p.HostPath || mayReadPart && m.LeadsTo(p)) }
 		key := slotKey(&revision.Spec, slotOf(&revision.Spec, t))
-		if !slices.ContainsFunc(Directories(&revision.Spec.TaskTemplate), isRead) || r.view.VolumeOfSlot(p.Name, key) != nil {
+		if t.ID == r.task.ID || !slices.ContainsFunc(Directories(&revision.Spec.TaskTemplate), isRead) || r.view.VolumeOfSlot(p.Name, key) != nil {
 			continue
 		}
 		reader := *t

@@ -36,6 +36,9 @@ func (p *planner) hasUsed(t *state.Task, source string) bool {
 	if slices.Contains(t.UsedBinds, source) || slices.Contains(t.UsedBinds, path.Clean(source)) {
 		return true
 	}
+	if binding.TrackedDirectory(p.view, &p.svc.Spec, path.Clean(source)) != "" {
+		return false
+	}
 	// A rebuild removes the nodes before their tasks are replaced.
 	hasLeftInRebuild := p.view.Node(t.NodeID) == nil && p.view.HasLevel(binding.ImplicitLevel) && p.view.Cluster().Rebuilding
 	if binding.ReportsStorage(p.view, t.NodeID) || hasLeftInRebuild {

@@ -110,8 +110,8 @@ func slotOn(p *state.PersistentVolume, s *state.Service) int {
 // bindSources returns the paths without which a node rejects a task that replaces another.
 func bindSources(v *state.View, r *state.Revision, scope tasktemplate.Scope) (sources []string) {
 	for _, m := range query.Deref(r.Spec.TaskTemplate.ContainerSpec).Mounts {
-		name := binding.DirectoryName(path.Clean(m.Source))
-		isTracked := binding.HasVolume(v, name) && !binding.IsOnEveryNode(v, name) // its data comes with the task, or holds it back
+		dir := binding.TrackedDirectory(v, &r.Spec, path.Clean(m.Source))
+		isTracked := dir != "" && !binding.IsOnEveryNode(v, binding.DirectoryName(dir)) // its data comes with the task, or holds it back
 		if m.Type != mount.TypeBind || isTracked || isProvided(v, r, m) || tasktemplate.RefersTo(m.Source, ".Task.ID", ".Task.Name") {
 			continue
 		}
