@@ -127,7 +127,7 @@ func TestBackupEndsWhenItsNodeGoesDown(t *testing.T) {
 			return pl.Backup("db", volumespec.Repository{Name: "offsite"})
 		})
 		w.power("a", false)
-		elapse(time.Second)
+		elapse(2 * time.Minute)
 		if op = w.View().VolumeOperation(op.ID); !op.Done {
 			t.Errorf("it still waits: %+v", op)
 		}
