@@ -90,6 +90,9 @@ func (c *Controller) clusterStep(ctx context.Context, op *state.VolumeOperation)
 	if op.Step == stepRestores {
 		return c.awaitRestores(ctx, op)
 	}
+	if op.Step == stepLoadImages && !op.Background { // both would download the same images
+		c.await(ctx, time.Time{}, func(v *state.View) bool { return !isLoadingInBackground(v) })
+	}
 	repository, err := credentials(c.config.Store.View(), *op.Repository)
 	if err != nil {
 		return r, err

@@ -126,6 +126,10 @@ func unaskedNodes(v *state.View) (reasons []string) {
 	return reasons
 }
 
+func isLoadingInBackground(v *state.View) bool {
+	return slices.ContainsFunc((&Planner{v: v}).inProgress(), func(op *state.VolumeOperation) bool { return op.Type == typeImages && op.Background })
+}
+
 // loadImages loads each image on one node that can pass it on. If all nodes use another image
 // store than its builder did, each needs its own copy.
 func (s session) loadImages(ctx context.Context) (r volumerpc.Result, _ error) {
