@@ -16,6 +16,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
+	"shoal/internal/test/tiertest"
 )
 
 // builtProject has a service with a variable in its base image, and one with a secret.
@@ -149,6 +150,7 @@ func (s *builderSite) addSource(t *testing.T) {
 
 // crashAndRevert checks that the advice for a built image mentions no registry.
 func (s *builderSite) crashAndRevert(t *testing.T) {
+	tiertest.FullOnly(t)
 	s.repo.Push(t, "crash", `echo 'ENTRYPOINT ["false"]' >>web/Dockerfile`)
 	advice := s.admin.Expect(t, "shoal git sync shop", 1, "automatic rollback to revision")
 	harness.AwaitOutput(t, s.Host(1), "status shop", "then push a correction")
@@ -258,6 +260,7 @@ func (s *builderSite) countMessages(t *testing.T) {
 
 // loseBuilder powers the builder off during a build. Its successor has no earlier image.
 func (s *builderSite) loseBuilder(t *testing.T) {
+	tiertest.FullOnly(t)
 	first := s.builder(t)
 	revisions := func() int { return len(strings.Fields(s.admin.Expect(t, "shoal stack history -q shop", 0))) }
 	before := revisions()

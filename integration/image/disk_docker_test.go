@@ -34,12 +34,10 @@ func TestDiskSpace(t *testing.T) {
 	s.AwaitReady(t, s.Host(1), 2)
 	t.Run("Prune", func(t *testing.T) { rollbackAfterPrune(t, s) })
 	t.Run("Builds", func(t *testing.T) {
+		tiertest.FullOnly(t)
 		harness.Available(t, s.LoadDebianImages(t.Context(), debian.Redis()))
 		for store, h := range map[string]*lab.Host{"classic": s.Host(1), "containerd": s.Host(2)} {
 			t.Run(store, func(t *testing.T) {
-				if store == "classic" {
-					tiertest.FullOnly(t)
-				}
 				t.Parallel()
 				manyBuilds(t, s, h)
 			})

@@ -22,10 +22,12 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
+	"shoal/internal/test/tiertest"
 )
 
 // TestRegistryErrors runs on both image stores, which word the same responses differently.
 func TestRegistryErrors(t *testing.T) {
+	tiertest.FullOnly(t)
 	t.Parallel()
 	plainHTTP := []string{"--insecure-registry=0.0.0.0/0"}
 	s := harness.FormSite(t, 2, 1, lab.HostConfig{EngineArgs: plainHTTP}, lab.HostConfig{Engine: "newest", ContainerdStore: true, EngineArgs: plainHTTP})

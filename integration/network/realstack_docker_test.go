@@ -20,24 +20,21 @@ import (
 // TestRealStack runs nginx, PostgreSQL and Redis on three hosts behind
 // default-deny firewalls, and scales and updates the stack under load.
 func TestRealStack(t *testing.T) {
+	tiertest.FullOnly(t)
 	t.Parallel()
 	for _, c := range []struct {
-		name     string
-		fullOnly bool
-		hosts    []lab.HostConfig
+		name  string
+		hosts []lab.HostConfig
 	}{
-		{"open", true, []lab.HostConfig{{}}},
-		{"installed", true, []lab.HostConfig{{Firewall: lab.UFW}}},
-		{"newest", false, []lab.HostConfig{{Engine: "newest", Firewall: lab.UFW}}},
-		{"26", true, []lab.HostConfig{{Engine: "26", Firewall: lab.UFW}}},
-		{"containerd-store", true, []lab.HostConfig{{Engine: "newest", ContainerdStore: true, Firewall: lab.UFW}}},
-		{"firewalld", true, []lab.HostConfig{{Engine: "newest", Firewall: lab.Firewalld}}},
-		{"mixed", true, []lab.HostConfig{{}, {Engine: "26", IptablesLegacy: true, Firewall: lab.UFW}, {Engine: "newest", ContainerdStore: true}}},
+		{"open", []lab.HostConfig{{}}},
+		{"installed", []lab.HostConfig{{Firewall: lab.UFW}}},
+		{"newest", []lab.HostConfig{{Engine: "newest", Firewall: lab.UFW}}},
+		{"26", []lab.HostConfig{{Engine: "26", Firewall: lab.UFW}}},
+		{"containerd-store", []lab.HostConfig{{Engine: "newest", ContainerdStore: true, Firewall: lab.UFW}}},
+		{"firewalld", []lab.HostConfig{{Engine: "newest", Firewall: lab.Firewalld}}},
+		{"mixed", []lab.HostConfig{{}, {Engine: "26", IptablesLegacy: true, Firewall: lab.UFW}, {Engine: "newest", ContainerdStore: true}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.fullOnly {
-				tiertest.FullOnly(t)
-			}
 			t.Parallel()
 			s := newRealStack(t, c.hosts...)
 			s.changeUnderLoad(t)

@@ -21,6 +21,7 @@ type hostFault struct {
 }
 
 func (s *fencedSite) fenceByDetaching(t *testing.T) {
+	tiertest.FullOnly(t)
 	s.DeployLoopDriver(t, os.Getenv("OBSERVER_CSI_FLAGS"))
 	harness.Shoal(t, s.Host(1), "volume", "class", "create", "--driver", "csi", "--plugin", "loop", "--fence", "detach", "cloud")
 	s.startDatabase(t, "bank", "cloud", databasePort+1)
@@ -28,9 +29,8 @@ func (s *fencedSite) fenceByDetaching(t *testing.T) {
 		harness.Boot(t, h)
 		return nil
 	}
-	faults := []hostFault{{"Freeze", (*lab.Host).Freeze, (*lab.Host).Thaw}}
-	if tiertest.Full() {
-		faults = append(faults, hostFault{"Partition", (*lab.Host).Cut, (*lab.Host).Heal}, hostFault{"PowerCut", (*lab.Host).PowerOff, boot})
+	faults := []hostFault{
+		{"Freeze", (*lab.Host).Freeze, (*lab.Host).Thaw}, {"Partition", (*lab.Host).Cut, (*lab.Host).Heal}, {"PowerCut", (*lab.Host).PowerOff, boot},
 	}
 	for _, f := range faults {
 		if !t.Run(f.name, func(t *testing.T) { s.failOverAndBack(t, f) }) {

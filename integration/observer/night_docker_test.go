@@ -15,6 +15,7 @@ import (
 
 	"shoal/integration/chromium"
 	"shoal/integration/harness"
+	"shoal/internal/test/tiertest"
 )
 
 const (
@@ -39,6 +40,7 @@ type night struct {
 
 // lookBack stages a bad night, lets its tasks and daemons go, and then asks what has happened.
 func (j *journey) lookBack(t *testing.T) {
+	tiertest.FullOnly(t)
 	n := j.stageNight(t)
 	for i := range 6 {
 		j.run(t, fmt.Sprintf(`cd shop; sed -i '/^    labels: {attempt/d; s/^    x-route: .*/&\n    labels: {attempt: "%d"}/' compose.yaml`, i)+

@@ -21,6 +21,7 @@ const failoverTime = 25 * time.Second
 
 // TestProtectionRestores checks that planned work loses no acknowledged row, and that every backup that shoal calls good starts the database.
 func TestProtectionRestores(t *testing.T) {
+	tiertest.FullOnly(t)
 	t.Parallel()
 	d := newDatabase(t)
 	for _, claim := range []string{walClaim, dataClaim} { // so that the WAL is protected when the data's first copy is due
@@ -29,10 +30,7 @@ func TestProtectionRestores(t *testing.T) {
 	d.shoal(t, "volume", "update", "--backup-schedule", "@yearly", "--backup-keep", "3", "--backup-verify-start", dataClaim)
 	createRepository(t, d.Site) // which starts the first backup
 
-	work := []plannedWork{{"chart upgrade", upgradeChart}, {"drain", drainAndStop}}
-	if tiertest.Full() {
-		work = append(work, plannedWork{"chart rollback", rollBackChart}, plannedWork{"power cut", cutPower})
-	}
+	work := []plannedWork{{"chart upgrade", upgradeChart}, {"drain", drainAndStop}, {"chart rollback", rollBackChart}, {"power cut", cutPower}}
 	for _, w := range work {
 		w.do(t, d, d.awaitProtection(t))
 		if err := d.rows.check(t.Context()); err != nil {
@@ -42,9 +40,7 @@ func TestProtectionRestores(t *testing.T) {
 
 	acknowledged := d.rows.count(t)
 	t.Log(d.shoal(t, "volume", "backup", "--repo", "offsite", dataVolume))
-	if tiertest.Full() {
-		t.Log(d.shoal(t, "volume", "verify", "--start", dataVolume))
-	}
+	t.Log(d.shoal(t, "volume", "verify", "--start", dataVolume))
 	harness.Must(t, d.rows.check(t.Context()))
 	restoreEach(t, d, acknowledged)
 	// The drained node had the only place for a standby copy. That problem lasts until a copy is complete,

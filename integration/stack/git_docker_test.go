@@ -247,6 +247,7 @@ func chartOverHTTPS(t *testing.T, s *harness.Site) {
 
 // TestGitWaitsForAnImage pushes a commit before the image that it names, to a private registry.
 func TestGitWaitsForAnImage(t *testing.T) {
+	tiertest.FullOnly(t)
 	t.Parallel()
 	s := harness.NewRegistrySite(t, harness.FormSite(t, 1, 1))
 	repo := harness.NewRepository(t)

@@ -11,6 +11,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
+	"shoal/internal/test/tiertest"
 )
 
 const (
@@ -141,6 +142,7 @@ func (c cloud) copies(t *testing.T, _ *harness.Site) {
 
 // failedMount has an update find the fault, which the periodic check would find a minute later.
 func (c cloud) failedMount(t *testing.T, _ *harness.Site) {
+	tiertest.FullOnly(t)
 	c.run(t, "shoal volume create --class cloud --size 320M --topology-required zone=b broken && shoal volume update --topology-required none broken")
 	c.mount(t, "broken", "--constraint node.hostname==h1")
 	location := c.run(t, "shoal exec broken touch /data/kept && shoal volume inspect --format '{{.Location.ID}}' broken")
@@ -187,6 +189,7 @@ func (c cloud) register(t *testing.T, _ *harness.Site) {
 }
 
 func (c cloud) wrongSecret(t *testing.T, _ *harness.Site) {
+	tiertest.FullOnly(t)
 	const token = "mistyped-token"
 	c.run(t, "echo token="+token+" | shoal secret create wrong -")
 	c.run(t, createClass+"--secret wrong denied && shoal volume create --class denied --size 320M denied")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"shoal/integration/harness"
+	"shoal/internal/test/tiertest"
 )
 
 // inject gives the disks of a claim a fault of the loop driver, which finds them by the name that shoal has passed.
@@ -32,6 +33,7 @@ func (c cloud) blockAttachment(t testing.TB, name string) (end func()) {
 }
 
 func (c cloud) refusedAttachment(t *testing.T, _ *harness.Site) {
+	tiertest.FullOnly(t)
 	c.inject(t, "refused", "refuse-h1")
 	c.run(t, "shoal volume create --class cloud --size 320M refused")
 	c.mount(t, "refused", "--detach --constraint node.hostname==h1")
@@ -43,6 +45,7 @@ func (c cloud) refusedAttachment(t *testing.T, _ *harness.Site) {
 }
 
 func (c cloud) refusedResize(t *testing.T, _ *harness.Site) {
+	tiertest.FullOnly(t)
 	const size = "shoal exec quota sh -c 'echo $(($(stat -fc \"%b * %S\" /data) / 100000000))'"
 	end := c.inject(t, "quota", "no-expand")
 	c.run(t, "shoal volume create --class cloud --size 320M quota")
@@ -60,6 +63,7 @@ func (c cloud) refusedResize(t *testing.T, _ *harness.Site) {
 }
 
 func (c cloud) stuckAttachment(t *testing.T) {
+	tiertest.FullOnly(t)
 	end := c.blockAttachment(t, "stuck")
 	c.run(t, "shoal volume create --class cloud --size 320M queued && shoal volume create --class cloud --size 320M unrelated")
 	c.mount(t, "queued", "--detach --constraint node.hostname==h1")
@@ -77,6 +81,7 @@ func (c cloud) stuckAttachment(t *testing.T) {
 
 // fuse updates the driver under a task that is not root, on each of two nodes.
 func (c cloud) fuse(t *testing.T) {
+	tiertest.FullOnly(t)
 	for _, host := range []string{"h1", "h2"} {
 		name := "bucket-" + host
 		c.inject(t, name, "fuse")
@@ -92,6 +97,7 @@ func (c cloud) fuse(t *testing.T) {
 }
 
 func (c cloud) failedStaging(t *testing.T) {
+	tiertest.FullOnly(t)
 	c.run(t, "shoal service rm log_writer")
 	c.inject(t, "unmountable", "no-stage")
 	c.run(t, "shoal volume create --class cloud --size 320M unmountable")

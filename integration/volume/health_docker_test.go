@@ -10,10 +10,12 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/integration/harness"
+	"shoal/internal/test/tiertest"
 )
 
 // healthChecksBetweenSnapshots pauses a task more often than its check is due.
 func healthChecksBetweenSnapshots(t *testing.T, s *harness.Site) {
+	tiertest.FullOnly(t)
 	h := s.Host(1)
 	file := writeTo(t, t.TempDir(), "compose.yaml", `
 services:

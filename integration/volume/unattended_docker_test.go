@@ -95,6 +95,7 @@ func (u *unattended) checkMessages(t *testing.T) {
 }
 
 func (u *unattended) rebuild(t *testing.T) {
+	tiertest.FullOnly(t)
 	h1, acked := u.Host(1), filepath.Join(t.TempDir(), "acked")
 	harness.EngineDocker(t, h1, "cp", "clients:/tmp/acked", acked)
 	destroyHosts(t, u.Hosts()...)
