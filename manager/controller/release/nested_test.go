@@ -79,3 +79,27 @@ func TestNestedDirectories(t *testing.T) {
 		})
 	}
 }
+
+func TestPartsOfAProjectDirectoryStartOnOneNode(t *testing.T) {
+	for _, outer := range []string{"shop_a", "shop_b", "shop_c"} {
+		run(t, func(c *cluster) {
+			var shop stackspec.Deploy
+			for _, service := range []string{"shop_a", "shop_b", "shop_c"} {
+				dir := "data/" + service
+				if service == outer {
+					dir = "data"
+				}
+				shop.Spec.Services = append(shop.Spec.Services, storing(service, hostDirectory("/home/a/"+dir)).Spec.Services...)
+				shop.ProjectPaths = append(shop.ProjectPaths, stackspec.ProjectPath{Source: "/home/a/" + dir, Relative: dir})
+			}
+			c.post(shopStack, shop)
+			var nodes []string
+			for task := range c.store.View().Tasks() {
+				nodes = append(nodes, task.NodeID)
+			}
+			if len(nodes) != 3 || len(slices.Compact(slices.Clone(nodes))) != 1 {
+				t.Errorf("with the whole directory in %s, the tasks are on %q", outer, nodes)
+			}
+		})
+	}
+}

@@ -202,15 +202,23 @@ func (r *Request) hasProjectDirectory() bool {
 	return s != nil && len(s.ProjectDirectories) > 0 && !isGlobal(r.spec)
 }
 
-// projectNode returns the node of another task that mounts a directory of the stack's project together with
-// this one, or "". Those tasks expect the same files, although none of them may have written yet.
+// projectNode returns the node of another task that mounts a directory of the stack's project, or a part of it,
+// together with this one, or "". Those tasks expect the same files, although none of them may have written yet.
 func (r *Request) projectNode() string {
 	if !r.hasProjectDirectory() {
 		return ""
 	}
 	own := r.view.Service(r.task.ServiceID)
+	var enclosing []string // the task's own directories, and those above them
+	for s := range r.view.ServicesOfStack(stackOf(&own.Spec)) {
+		for _, dir := range s.ProjectDirectories {
+			if !isGlobal(&s.Spec) && slices.ContainsFunc(own.ProjectDirectories, func(o string) bool { return datapath.Within(o, dir) }) {
+				enclosing = append(enclosing, dir)
+			}
+		}
+	}
 	isOwn := func(dir string) bool {
-		return slices.ContainsFunc(own.ProjectDirectories, func(o string) bool { return datapath.Within(dir, o) || datapath.Within(o, dir) })
+		return slices.ContainsFunc(enclosing, func(outer string) bool { return datapath.Within(dir, outer) })
 	}
 	for s := range r.view.ServicesOfStack(stackOf(&own.Spec)) {
 		if isGlobal(&s.Spec) || !slices.ContainsFunc(s.ProjectDirectories, isOwn) {
