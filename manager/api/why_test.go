@@ -190,7 +190,7 @@ func TestWhyEnded(t *testing.T) {
 	for err, fix := range map[string]string{
 		"pull access denied for web, repository does not exist or may require 'docker login'": "--with-registry-auth web",
 		"No such image: web:1": "check the name and tag of image web:1",
-		`invalid mount config for type "bind": bind source path does not exist: /x`:  "create the directory on node n1",
+		`invalid mount config for type "bind": bind source path does not exist: /x`:  "file or directory on node n1",
 		"driver failed: Bind for 0.0.0.0:80 failed: port is already allocated":       "free the port on node n1",
 		`OCI runtime create failed: exec: "foo": executable file not found in $PATH`: "image web:1 has no such executable",
 		"task: non-zero exit (1): dockerexec: unhealthy container":                   "check the health check output",

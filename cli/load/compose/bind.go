@@ -113,7 +113,7 @@ func (c *converter) noteUnprovided(p path, v types.ServiceVolumeConfig, unshippe
 		c.noteAt(p, v.Target, "%s must exist on every node that runs a task; it is not shipped with the stack because %v", v.Source, unshipped)
 	case c.createsExplicitly(p, v):
 	case c.isWritableFile(v):
-		c.failAt(p, v.Target, "%s is a file, which is shipped to the nodes only if it is read-only: add :ro, or write its path on the node in full", c.in.short(v.Source))
+		c.failAt(p, v.Target, "%s is a file, which is shipped to the nodes only if it is read-only: add :ro, or write its path on the node in full; to have it backed up, mount its directory instead", c.in.short(v.Source))
 	case strings.HasPrefix(v.Source, c.in.dir+string(filepath.Separator)) || !c.origin.writes(v.Source):
 		c.noteAt(p, v.Target, "%s is a bind mount and must exist on every node that runs a task; only relative read-only paths are shipped with the stack", v.Source)
 	}

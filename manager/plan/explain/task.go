@@ -264,7 +264,7 @@ func remedy(v *state.View, t *state.Task, on string) string {
 		return "if the volume is on NFS, export it with no_root_squash, or mount it with nocopy (--mount volume-nocopy) " +
 			"so that the engine does not copy the image's files and owner into it"
 	case enginerr.NoBindSource.Matches(err):
-		return "create the directory on node " + on + ", or use a volume"
+		return "create or copy that file or directory on node " + on + ", or use a volume"
 	case enginerr.PortInUse.Matches(err):
 		return "free the port on node " + on + ", or publish another one"
 	case enginerr.NoExecutable.Matches(err):
