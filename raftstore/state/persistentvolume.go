@@ -88,6 +88,8 @@ type PersistentVolume struct {
 	Database string `json:",omitempty" level:"6"`
 	// ChecksReplicas is false while all its slots are from a release that let the replicas of any image share it.
 	ChecksReplicas bool `json:",omitempty" level:"6"`
+	// LeftOut means that its last services have turned its backups off. It applies while it has none.
+	LeftOut bool `json:",omitempty" level:"6"`
 }
 
 // LongPauses describes the scheduled copies of a volume since the last one that paused its writers only briefly.

@@ -21,10 +21,9 @@ const maxNamedVolumes = 5
 // uncoveredByStack returns the sorted names of the data without a backup schedule, unless a user has accepted that.
 func uncoveredByStack(v *state.View) (names map[string][]string, accepted int) {
 	names = map[string][]string{}
-	acceptedStacks := query.Deref(v.Cluster()).AcceptNoBackup
 	for _, data := range query.UncoveredData(v) {
 		stack, _ := rbac.StackOf(v, data.Owner)
-		if slices.Contains(acceptedStacks, stack) || slices.Contains(acceptedStacks, volumespec.AllStacks) {
+		if query.AcceptsNoBackup(v, stack) {
 			accepted++
 			continue
 		}

@@ -28,11 +28,17 @@ func UncoveredData(v *state.View) (all []Uncovered) {
 		}
 	}
 	for s := range v.Services() {
-		for _, source := range untrackedData(v, s) {
+		for _, source := range slices.Compact(slices.Sorted(slices.Values(untrackedData(v, s)))) {
 			all = append(all, Uncovered{Name: source, Owner: s})
 		}
 	}
 	return all
+}
+
+// AcceptsNoBackup reports whether a user has accepted that a stack, which may be "", has data without a backup.
+func AcceptsNoBackup(v *state.View, stack string) bool {
+	accepted := Deref(v.Cluster()).AcceptNoBackup
+	return slices.Contains(accepted, stack) || slices.Contains(accepted, volumespec.AllStacks)
 }
 
 // untrackedData returns the sources of the writable mounts that never get a volume record: remote volumes

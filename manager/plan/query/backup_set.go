@@ -78,9 +78,17 @@ func IsLeftOutOfBackups(v *state.View, p *state.PersistentVolume) bool {
 	if claim.Backup.IsOff() || volumespec.TurnsBackupsOff(claim.Labels) {
 		return true
 	}
+	return IsLeftOutByServices(v, p)
+}
+
+// IsLeftOutByServices reports whether the services of a volume, or else its last ones, give it volumespec.LabelBackup.
+func IsLeftOutByServices(v *state.View, p *state.PersistentVolume) bool {
 	services := append(binding.Services(v, p), binding.Owners(v, p)...)
 	if p.Location.ID == "" {
 		services = slices.AppendSeq(services, v.ServicesMounting(p.Name))
+	}
+	if len(services) == 0 {
+		return p.LeftOut
 	}
 	isLabeled := p.HostPath != "" || p.Target != "" // a container's label stands in only for a volume without a name
 	for _, s := range services {
@@ -90,7 +98,7 @@ func IsLeftOutOfBackups(v *state.View, p *state.PersistentVolume) bool {
 		}
 		isLabeled = isLabeled && volumespec.TurnsBackupsOff(c.Labels)
 	}
-	return isLabeled && len(services) > 0
+	return isLabeled
 }
 
 // mountTurnsBackupsOff examines the mounts of a volume's name, and the anonymous one at a target.

@@ -10,17 +10,20 @@ import (
 	"shoal/raftstore/state"
 )
 
-// usedBinds returns the host directories that a new task would have created, but
-// that earlier tasks of its slot have used. An empty one on another node would
-// silently replace their data.
+// usedBinds returns the host paths in which earlier tasks of a slot have had untracked data. An empty
+// directory on another node would silently replace that.
 func (p *planner) usedBinds(s *slot, revision uint64) (sources []string) {
 	r := p.view.Revision(p.svc.ID, revision)
-	if r == nil || r.Run == nil || p.svc.Spec.Mode.Replicated == nil {
+	if r == nil || r.Spec.TaskTemplate.ContainerSpec == nil || p.svc.Spec.Mode.Replicated == nil {
 		return nil
 	}
 	for _, m := range r.Spec.TaskTemplate.ContainerSpec.Mounts {
-		created := slices.Contains(r.Run.Binds, runspec.Bind{Target: path.Clean(m.Target)})
-		if created && slices.ContainsFunc(slices.Concat(s.tasks, s.others), func(t *state.Task) bool { return p.hasUsed(t, m.Source) }) {
+		created := r.Run != nil && slices.Contains(r.Run.Binds, runspec.Bind{Target: path.Clean(m.Target)})
+		hasUsed := func(t *state.Task) bool {
+			isKnown := created || slices.Contains(t.UsedBinds, m.Source) || slices.Contains(t.UsedBinds, path.Clean(m.Source))
+			return isKnown && p.hasUsed(t, m.Source)
+		}
+		if slices.ContainsFunc(s.tasks, hasUsed) || slices.ContainsFunc(s.others, hasUsed) {
 			sources = append(sources, m.Source)
 		}
 	}

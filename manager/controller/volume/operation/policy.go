@@ -124,6 +124,12 @@ func (pl *Planner) applyPolicies(volumeID string) (due time.Time, refused *state
 	if binding.Unverified(pl.v, p) || len(binding.Competitors(pl.v, p)) > 0 {
 		return pl.now.Add(recheckEvery), nil
 	}
+	if p != nil && pl.v.HasLevel(query.DefaultBackupLevel) && query.IsLeftOutByServices(pl.v, p) != p.LeftOut {
+		next := *p
+		next.LeftOut = !p.LeftOut
+		pl.put(&next)
+		return due, nil
+	}
 	if due = pl.collect(volumeID, p); len(pl.changes) > 0 || p == nil {
 		return due, nil
 	}

@@ -103,7 +103,7 @@ func isLost(v *state.View, p *state.PersistentVolume) bool {
 // A volume that cannot be restored gets a failed operation, and does not keep the others waiting.
 func (pl *Planner) RestoreLost(listings []Listing) []*state.VolumeOperation {
 	var notes strings.Builder
-	for p := range pl.v.PersistentVolumes("") {
+	for _, p := range usedFirst(pl.v) {
 		isPlanned := slices.ContainsFunc(pl.planned, func(op *state.VolumeOperation) bool { return op.HasVolume(p.ID) })
 		if p.Operation != "" || isPlanned {
 			continue
@@ -129,9 +129,23 @@ func (pl *Planner) RestoreLost(listings []Listing) []*state.VolumeOperation {
 		pl.start(&state.VolumeOperation{Type: typeImages, Repository: r}, nil)
 	}
 	pl.reportUnknownVolumes(listings, stateAt)
+	pl.reportUntrackedPaths()
 	notes.WriteString(pl.rerunJobs())
 	pl.start(&state.VolumeOperation{Type: typeRebuild, Result: notes.String()}, nil)
 	return pl.planned
+}
+
+// usedFirst returns all volumes. A node holds one volume of a name, which must not be a leftover.
+func usedFirst(v *state.View) []*state.PersistentVolume {
+	var used, unused []*state.PersistentVolume
+	for p := range v.PersistentVolumes("") {
+		if len(users(v, p)) > 0 {
+			used = append(used, p)
+		} else {
+			unused = append(unused, p)
+		}
+	}
+	return append(used, unused...)
 }
 
 func (pl *Planner) failRestore(part state.VolumePart, err error) {
@@ -166,25 +180,6 @@ func (pl *Planner) restoreOnReplacement(p *state.PersistentVolume, backup Locate
 	request := volumespec.Restore{Repository: &volumespec.Repository{Name: backup.Repository.Name}, Node: n.ID}
 	_, err := pl.Restore(pl.ref(p), request, backup.Found)
 	return err
-}
-
-// reportUnknownVolumes fails for the volumes that were created and backed up after the last backup of the state.
-func (pl *Planner) reportUnknownVolumes(listings []Listing, stateAt time.Time) {
-	v := pl.v
-	known := map[string]bool{}
-	for p := range v.PersistentVolumes("") {
-		known[lookupName(query.BackupName(v, p))] = true
-	}
-	for _, l := range listings {
-		for _, b := range l.backups {
-			name := lookupName(b.Volume)
-			if v.Cluster().Rebuilding && isOwnBackup(v, b) && b.TakenAt.After(stateAt) && !known[name] {
-				known[name] = true
-				pl.failRestore(state.VolumePart{Ref: name}, fmt.Errorf(`it is newer than the restored state; `+
-					`run "shoal volume restore %s --repo %s" before you deploy its stack`, name, l.repository.Name))
-			}
-		}
-	}
 }
 
 // newestState returns the repository with the newest backup of the cluster's state, or nil, and the time of that backup.
@@ -290,33 +285,4 @@ func (pl *Planner) nodeOfGroup(p *state.PersistentVolume) string {
 		}
 	}
 	return ""
-}
-
-// isStranded reports whether a volume would be lost if its node, which is down, were removed.
-func isStranded(v *state.View, p *state.PersistentVolume) bool {
-	isOnDownNode := p.Location.ID != "" && p.Location.Driver.Local() && down(v, p.Location.NodeID)
-	return isOnDownNode && p.Live() && !id.Valid(p.Replica) && !isLost(v, p)
-}
-
-// strandedVolumes warns of the volumes that RestoreLost leaves because their node is only down.
-func strandedVolumes(v *state.View) string {
-	var warnings strings.Builder
-	refsByNode := map[string][]string{}
-	for p := range v.PersistentVolumes("") {
-		switch {
-		case !isStranded(v, p):
-		case !p.BackupAt.IsZero():
-			refsByNode[p.Location.NodeID] = append(refsByNode[p.Location.NodeID], query.VolumeRef(v, p))
-		case len(users(v, p)) > 0:
-			fmt.Fprintf(&warnings, "; warning: volume %s has no known backup, and its node %s is down", query.VolumeRef(v, p), binding.Hostname(v, p))
-		}
-	}
-	for n := range v.Nodes() {
-		if refs := refsByNode[n.ID]; len(refs) > 0 {
-			slices.Sort(refs)
-			fmt.Fprintf(&warnings, `; warning: did not restore %s, because node %s is only down; if it is lost for good, run "%s && shoal volume restore-lost"`,
-				strings.Join(refs, ", "), query.HostnameOf(v, n.ID), query.NodeRemovalCommand(v, n))
-		}
-	}
-	return warnings.String()
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/volumespec"
@@ -222,4 +223,38 @@ func TestRebuildUsesTheRepositoryThatItWasGiven(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCacheOfARemovedServiceGetsNoBackup(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.addVolume("cache", usedBy("app.1"), func(p *state.PersistentVolume, _ *volumespec.Claim) { p.Claimed = false })
+		w.addService("app", mounts("cache"), func(s *swarm.ServiceSpec) {
+			s.TaskTemplate.ContainerSpec.Mounts[0].VolumeOptions = &mount.VolumeOptions{Labels: map[string]string{volumespec.LabelBackup: "false"}}
+		})
+		elapse(time.Minute)
+		backupAt := w.volume("cache").BackupAt
+		w.Apply(state.Delete(state.KindService, "app"))
+		elapse(48 * time.Hour)
+		if got := w.volume("cache").BackupAt; !got.Equal(backupAt) {
+			t.Errorf("it was backed up at %s", got)
+		}
+	})
+}
+
+func TestRebuildFailsForAPathThatNoBackupHas(t *testing.T) {
+	withRepository(t, func(w *world) {
+		service, revision := statetest.Service("certbot", 1, func(s *swarm.ServiceSpec) {
+			s.TaskTemplate.ContainerSpec.Mounts = []mount.Mount{{Type: mount.TypeBind, Source: "/etc/letsencrypt", Target: "/data"}}
+		})
+		task := statetest.Task(id.New(), "certbot", 1, "")
+		task.UsedBinds = []string{"/etc/letsencrypt"}
+		w.Put(service, revision, task)
+		w.loseAndRebuild()
+		w.restoreLost()
+		restores := slices.Collect(w.View().OperationsOfVolume(""))
+		if len(restores) != 1 {
+			t.Fatalf("got %+v", restores)
+		}
+		wantError(t, restores[0].Error, "this path of service certbot")
+	})
 }
