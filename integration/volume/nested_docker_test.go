@@ -15,7 +15,7 @@ const nestedStack = `
 services:
   app:
     image: web:1
-    volumes: ["%[1]s/data:/data", "%[1]s/data/lfs:/lfs", "%[1]s/state.db:/state.db", "/etc/apt:/apt", "/etc/passwd:/users"]
+    volumes: ["%[1]s/data:/data", "%[1]s/data/lfs:/lfs", "%[1]s/state.db:/state.db", "/etc/apt:/apt", "/etc/passwd:/users", "/etc/pam.d/other:/rules"]
   proxy:
     image: web:1
     volumes: ["%[1]s/data/lfs:/public:ro", "%[1]s/data/page:/page:ro"]
@@ -29,7 +29,7 @@ func nestedDirectoriesStayTogether(t *testing.T, s *harness.Site) {
 	writeTo(t, user.Dir, "compose.yaml", fmt.Sprintf(nestedStack, user.Dir))
 	user.Expect(t, "mkdir -p data/lfs; echo saved | tee data/page data/lfs/object state.db; shoal deploy --quiet nested", 0)
 	harness.AwaitOutput(t, h, "volume ls", volume)
-	harness.AwaitOutput(t, h, "problems", "stack nested has data without a backup", "/etc/apt", user.Dir+"/state.db")
+	harness.AwaitOutput(t, h, "problems", "stack nested has data without a backup", "/etc/apt", "/etc/pam.d/other", user.Dir+"/state.db")
 	if problems := harness.Shoal(t, h, "problems"); strings.Contains(problems, "lfs") || strings.Contains(problems, "passwd") {
 		t.Errorf("a nested directory or a file of the host counts as separate data:\n%s", problems)
 	}

@@ -100,12 +100,13 @@ func (e examination) examineBind(ctx context.Context, m taskstate.DataMount) (is
 	return e.add(m, true)
 }
 
-// examineSystemPath ignores files, such as /etc/localtime, which are the host's.
+// examineSystemPath ignores the files that are directly in /etc, such as localtime, because those are the host's.
 func (e examination) examineSystemPath(ctx context.Context, source string) (isFinal bool) {
-	if !e.agent.isDirectoryOnDisk(source) {
+	isOwnFile := path.Dir(source) != "/etc" && e.agent.isOnDisk(source, fs.FileMode.IsRegular)
+	if !isOwnFile && !e.agent.isDirectoryOnDisk(source) {
 		return true
 	}
-	hasData := hasAnyFile(ctx, e.agent.hostPath(source))
+	hasData := isOwnFile || hasAnyFile(ctx, e.agent.hostPath(source))
 	if hasData {
 		e.found.Untracked = append(e.found.Untracked, source)
 	}

@@ -4,6 +4,8 @@ import (
 	"path"
 	"slices"
 
+	"github.com/docker/docker/api/types/mount"
+
 	"shoal/api/runspec"
 	"shoal/core/taskstate"
 	"shoal/manager/task/binding"
@@ -18,6 +20,13 @@ func (p *planner) usedBinds(s *slot, revision uint64) (sources []string) {
 		return nil
 	}
 	for _, m := range r.Spec.TaskTemplate.ContainerSpec.Mounts {
+		if m.Type != mount.TypeBind {
+			continue
+		}
+		dir := binding.TrackedDirectory(p.view, &r.Spec, path.Clean(m.Source))
+		if readsPartOfVolume := m.ReadOnly && dir != "" && dir != path.Clean(m.Source); readsPartOfVolume {
+			continue // no report of a reader corrects what was noted before the directory was tracked
+		}
 		created := r.Run != nil && slices.Contains(r.Run.Binds, runspec.Bind{Target: path.Clean(m.Target)})
 		hasUsed := func(t *state.Task) bool {
 			isKnown := created || slices.Contains(t.UsedBinds, m.Source) || slices.Contains(t.UsedBinds, path.Clean(m.Source))
