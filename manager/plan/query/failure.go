@@ -31,8 +31,10 @@ func FailureSummary(v *state.View, s *state.Service, now time.Time) failure.Summ
 	stopped := s.Stopped || s.Spec.Mode.Replicated != nil && s.Replicas() == 0
 	if len(c.Crashes) >= CrashingCount && !stopped && !IsJob(s.Spec.Mode) {
 		last, whole := c.Crashes[len(c.Crashes)-1], v.Whole() // redacted specs cannot be compared
-		out.Crashing = last.Sub(c.Crashes[0]) < crashingWindow && now.Sub(last) < CrashingFor &&
-			whole.DifferenceOf(whole.Service(s.ID), c.CrashedRevision) == state.DiffersNot
+		isRecent := last.Sub(c.Crashes[0]) < crashingWindow && now.Sub(last) < CrashingFor
+		isCurrent := whole.DifferenceOf(whole.Service(s.ID), c.CrashedRevision) == state.DiffersNot
+		hasEarlierVersion := c.Crashes[0].Before(Deref(whole.Revision(s.ID, c.CrashedRevision)).CreatedAt)
+		out.Crashing = isRecent && isCurrent && !hasEarlierVersion
 	}
 	return out
 }
