@@ -26,13 +26,14 @@ func (c *cluster) reportMount(service string, m taskstate.DataMount) {
 func TestNestedDirectories(t *testing.T) {
 	const outer, inner = "/srv/data", "/srv/data/inner"
 	for name, test := range map[string]struct {
-		reported            taskstate.DataMount
-		isReader, isForeign bool
-		volume, uncovered   string
+		reported                     taskstate.DataMount
+		isReader, isEmpty, isForeign bool
+		volume, uncovered            string
 	}{
 		"directory":             {volume: outer},
 		"file":                  {reported: taskstate.DataMount{File: true}, volume: outer},
 		"reader":                {isReader: true, volume: outer},
+		"empty directory":       {isEmpty: true, volume: outer},
 		"on one disk":           {reported: taskstate.DataMount{Boundary: "/srv"}, volume: outer},
 		"another disk":          {reported: taskstate.DataMount{Boundary: inner}, volume: inner},
 		"database":              {reported: taskstate.DataMount{Private: true}, volume: inner},
@@ -55,7 +56,7 @@ func TestNestedDirectories(t *testing.T) {
 				}
 				c.post(shopStack, shop)
 				test.reported.HostPath = inner
-				if !test.isReader {
+				if !test.isReader && !test.isEmpty {
 					c.reportMount(service, test.reported)
 				}
 				c.reportMount("shop_app", taskstate.DataMount{HostPath: outer})

@@ -78,3 +78,13 @@ func (r report) nearbyDirectories() []Mount {
 	}
 	return mounts
 }
+
+// mountsOf returns the mounts of a spec whose data is in the new host directory p.
+func (r report) mountsOf(p *state.PersistentVolume, spec *swarm.ServiceSpec) []Mount {
+	mayUsePart := spec.Name == r.revision.Spec.Name || inOneStack(spec, &r.revision.Spec)
+	return slices.DeleteFunc(Directories(&spec.TaskTemplate), func(m Mount) bool {
+		hasNearerVolume := len(TrackedDirectory(r.view, spec, m.HostPath)) > len(p.HostPath)
+		isPart := mayUsePart && m.LeadsTo(p) && !hasNearerVolume
+		return m.HostPath != p.HostPath && !isPart
+	})
+}

@@ -146,9 +146,8 @@ func (r report) plan(database string) []state.Change {
 	}
 	r.mount.Private = r.mount.Private || task.Volumes[i].Private // it may have several mounts of the volume
 	task.Volumes[i].Private = r.mount.Private
-	task.Volumes[i].ReadOnly = task.Volumes[i].ReadOnly && r.mount.HostPath == "" // it was bound as the reader of another part
 	if isNew := r.view.PersistentVolume(p.ID) == nil; isNew && p.HostPath != "" {
-		p, changes = r.bindReaders(p, changes)
+		p, changes = r.bindOthers(p, changes)
 	}
 	if next := r.withWriter(p, database); !reflect.DeepEqual(next, r.view.PersistentVolume(p.ID)) {
 		changes = append(changes, state.Put(next))
@@ -225,23 +224,25 @@ func (r report) trackDirectory() (p *state.PersistentVolume, others []state.Chan
 	return WithSlot(p, key), []state.Change{state.Put(WithoutSlot(previous, key))}
 }
 
-// bindReaders binds the tasks that already read a new host directory, so that they follow its data. Writers report for themselves.
-func (r report) bindReaders(p *state.PersistentVolume, changes []state.Change) (*state.PersistentVolume, []state.Change) {
+// bindOthers binds the tasks that already read a new host directory or use a part of it, so that they follow its data.
+// Writers of the whole directory report for themselves, but a part may be empty.
+func (r report) bindOthers(p *state.PersistentVolume, changes []state.Change) (*state.PersistentVolume, []state.Change) {
 	for t := range r.view.TasksOfNode(r.task.NodeID) {
 		revision := r.view.Revision(t.ServiceID, t.Revision)
 		if revision == nil || t.Status.State.Terminal() || isGlobal(&revision.Spec) || revision.Spec.Labels[stackspec.OneOffLabel] != "" {
 			continue
 		}
-		mayReadPart := revision.Spec.Name == r.revision.Spec.Name || inOneStack(&revision.Spec, &r.revision.Spec)
-		isRead := func(m Mount) bool { return m.ReadOnly && (m.HostPath == p.HostPath || mayReadPart && m.LeadsTo(p)) }
 		key := slotKey(&revision.Spec, slotOf(&revision.Spec, t))
-		if t.ID == r.task.ID || !slices.ContainsFunc(Directories(&revision.Spec.TaskTemplate), isRead) || r.view.VolumeOfSlot(p.Name, key) != nil {
+		mounts := r.mountsOf(p, &revision.Spec)
+		writesAll := slices.ContainsFunc(mounts, func(m Mount) bool { return m.HostPath == p.HostPath && !m.ReadOnly })
+		if t.ID == r.task.ID || len(mounts) == 0 || writesAll || r.view.VolumeOfSlot(p.Name, key) != nil {
 			continue
 		}
-		reader := *t
-		reader.Volumes = append(slices.Clone(t.Volumes), state.TaskVolume{Source: p.Name, VolumeID: p.ID, LocationID: p.Location.ID, ReadOnly: true})
+		writes := slices.ContainsFunc(mounts, func(m Mount) bool { return !m.ReadOnly })
+		other := *t
+		other.Volumes = append(slices.Clone(t.Volumes), state.TaskVolume{Source: p.Name, VolumeID: p.ID, LocationID: p.Location.ID, ReadOnly: !writes})
 		p = WithSlot(p, key)
-		changes = append(changes, state.Put(&reader))
+		changes = append(changes, state.Put(&other))
 	}
 	return p, changes
 }
