@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -95,22 +96,30 @@ func TestOnlyABlockedRsyncStalls(t *testing.T) {
 		})
 		return err
 	}
-	awaitState := func(isBlocked bool) {
-		for a, err := activityOf(child); a.isBlocked != isBlocked || err != nil; a, err = activityOf(child) {
-			if errors.Is(err, fs.ErrNotExist) {
-				t.Skip("the kernel has no I/O accounting")
+	if _, err := activityOf(child); errors.Is(err, fs.ErrNotExist) {
+		t.Skip("the kernel has no I/O accounting")
+	}
+	// The child is also blocked for a moment while it reads its program from the disk.
+	awaitState := func(state string) {
+		for {
+			stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", child))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if strings.Contains(string(stat), "(sleep) "+state) {
+				return
 			}
 			runtime.Gosched()
 		}
 	}
-	awaitState(false)
+	awaitState("S")
 	if err := stalls(); errors.Is(err, errStalled) {
 		t.Error("a process that waits for another has stalled")
 	}
 	if err := syscall.Kill(child, syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	awaitState(true)
+	awaitState("T")
 	if err := stalls(); !errors.Is(err, errStalled) {
 		t.Errorf("with a stopped child: %v", err)
 	}
