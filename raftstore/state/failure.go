@@ -45,7 +45,7 @@ type FailureCount struct {
 	Through uint64
 	Totals  failure.Totals
 	Hours   []FailureHour `json:",omitempty"` // of the last day, oldest first
-	// Crashes are the last times at which containers failed, oldest first, and CrashedRevision is that of the newest.
+	// Crashes are the last times at which containers of CrashedRevision failed, oldest first.
 	Crashes         []time.Time     `json:",omitempty"`
 	CrashedRevision uint64          `json:",omitempty"`
 	Last            failure.Failure `json:",omitzero"`

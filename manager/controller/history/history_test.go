@@ -316,3 +316,17 @@ func TestAFailedRunAndItsTaskCountOnce(t *testing.T) {
 		t.Errorf("two failed runs are counted as %+v", counts)
 	}
 }
+
+func TestCrashesOfAnotherRevisionDoNotCount(t *testing.T) {
+	for revisions, want := range map[[3]uint64]int{{1, 1, 1}: 3, {1, 1, 2}: 1, {2, 2, 1}: 1, {1, 2, 2}: 2} {
+		var counts state.FailureCount
+		at := time.Now()
+		for _, revision := range revisions {
+			at = at.Add(time.Minute)
+			count(&counts, &observation{Kind: failure.Crash, At: at, Revision: revision, isCrash: true})
+		}
+		if len(counts.Crashes) != want {
+			t.Errorf("revisions %v: %d crashes count, want %d", revisions, len(counts.Crashes), want)
+		}
+	}
+}

@@ -97,10 +97,20 @@ func count(c *state.FailureCount, o *observation) {
 	}
 	c.Hours[len(c.Hours)-1].Count += 1 + o.earlier
 
+	if o.isCrash {
+		countCrash(c, o)
+	}
+}
+
+// countCrash keeps the crashes of one revision, so that those of a bad release do not count against its repair or rollback.
+func countCrash(c *state.FailureCount, o *observation) {
+	if c.CrashedRevision != o.Revision {
+		c.Crashes = nil
+		c.CrashedRevision = o.Revision
+	}
 	n := len(c.Crashes)
-	if o.isCrash && (n == 0 || o.At.Sub(c.Crashes[n-1]) >= sameIncident) {
-		c.Crashes = c.Crashes[max(0, n+1-query.CrashingCount):]
-		c.Crashes, c.CrashedRevision = append(c.Crashes, o.At), o.Revision
+	if n == 0 || o.At.Sub(c.Crashes[n-1]) >= sameIncident {
+		c.Crashes = append(c.Crashes[max(0, n+1-query.CrashingCount):], o.At)
 	}
 }
 

@@ -33,8 +33,7 @@ func FailureSummary(v *state.View, s *state.Service, now time.Time) failure.Summ
 		last, whole := c.Crashes[len(c.Crashes)-1], v.Whole() // redacted specs cannot be compared
 		isRecent := last.Sub(c.Crashes[0]) < crashingWindow && now.Sub(last) < CrashingFor
 		isCurrent := whole.DifferenceOf(whole.Service(s.ID), c.CrashedRevision) == state.DiffersNot
-		hasEarlierVersion := c.Crashes[0].Before(Deref(whole.Revision(s.ID, c.CrashedRevision)).CreatedAt)
-		out.Crashing = isRecent && isCurrent && !hasEarlierVersion
+		out.Crashing = isRecent && isCurrent
 	}
 	return out
 }
