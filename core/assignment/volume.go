@@ -50,6 +50,8 @@ type Volume struct {
 	Target string `json:"target,omitempty"`
 	// HostPath is set for the data behind the bind mounts with that source, or one inside it.
 	HostPath string `json:"hostPath,omitempty"`
+	// CreateSubpath is set by the executor, for a bind mount inside HostPath that creates a missing source.
+	CreateSubpath bool `json:"-"`
 	// Unchanged asks for a report once the task has written to that directory.
 	Unchanged bool `json:"unchanged,omitempty"`
 	// Private confirms that the leader has recorded taskstate.DataMount.Private.

@@ -33,6 +33,12 @@ func lacksSource(m mount.Mount) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
+// createsSource reports whether m is a bind mount that asks for a missing source to be created.
+func createsSource(t assignment.Task, m mount.Mount) bool {
+	hasOption := m.BindOptions != nil && m.BindOptions.CreateMountpoint
+	return hasOption || slices.Contains(bindsOf(t), runspec.Bind{Target: path.Clean(m.Target)})
+}
+
 // createSources has the engine create the missing directories that a task asks for.
 // Every engine does that for HostConfig.Binds, but only API 1.42 has CreateMountpoint.
 func createSources(t assignment.Task, h *container.HostConfig) error {
@@ -42,9 +48,8 @@ func createSources(t assignment.Task, h *container.HostConfig) error {
 		if m.BindOptions != nil {
 			o = *m.BindOptions
 		}
-		create := o.CreateMountpoint || slices.Contains(bindsOf(t), runspec.Bind{Target: path.Clean(m.Target)})
 		switch {
-		case !create || !lacksSource(m):
+		case !createsSource(t, m) || !lacksSource(m):
 		case strings.HasPrefix(m.Source, stackspec.ShippedSource): // placeArchives replaces the mount
 		case !o.CreateMountpoint && (slices.Contains(t.UsedBinds, m.Source) || slices.Contains(t.UsedBinds, path.Clean(m.Source))):
 			return apierr.Precondition("bind source path does not exist: %s; it is not created because an earlier task had data there: "+

@@ -148,14 +148,21 @@ func (e *Executor) provideVolumes(ctx context.Context, t assignment.Task, mounts
 			m.Source = v.Location.EngineName
 		}
 		if e.cfg.Volumes != nil {
+			volume := *v
+			volume.CreateSubpath = v.HostPath != "" && createsSourceAt(t, m.Target)
 			var err error
-			if m, err = e.cfg.Volumes.Prepare(ctx, *v, m); err != nil {
+			if m, err = e.cfg.Volumes.Prepare(ctx, volume, m); err != nil {
 				return err
 			}
 		}
 		mounts[i] = m
 	}
 	return nil
+}
+
+// createsSourceAt applies createsSource to the mount as the spec has it, before volumeMounts.
+func createsSourceAt(t assignment.Task, target string) bool {
+	return slices.ContainsFunc(t.Spec.Task.ContainerSpec.Mounts, func(m mount.Mount) bool { return m.Target == target && createsSource(t, m) })
 }
 
 func (e *Executor) admit(ctx context.Context, t assignment.Task, containerID string) (release func(), err error) {

@@ -1,13 +1,16 @@
 package executor
 
 import (
+	"context"
 	"os"
 	"testing"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
+	"shoal/api/runspec"
 	"shoal/api/volumespec"
 	"shoal/core/assignment"
 )
@@ -66,5 +69,42 @@ func TestNestedBindsFollowTheirDirectory(t *testing.T) {
 		if got != want {
 			t.Errorf("%q: got %q, want %q", source, got, want)
 		}
+	}
+}
+
+// recordingVolumes notes the targets whose subpath may be created.
+type recordingVolumes struct {
+	Volumes
+	created []string
+}
+
+func (r *recordingVolumes) Prepare(_ context.Context, v assignment.Volume, m mount.Mount) (mount.Mount, error) {
+	if v.CreateSubpath {
+		r.created = append(r.created, m.Target)
+	}
+	return m, nil
+}
+
+func TestAMissingPartIsCreatedOnlyIfItsMountAsks(t *testing.T) {
+	dir := t.TempDir()
+	binds := []mount.Mount{
+		{Type: mount.TypeBind, Source: dir + "/a", Target: "/required"},
+		{Type: mount.TypeBind, Source: dir + "/b", Target: "/option", BindOptions: &mount.BindOptions{CreateMountpoint: true}},
+		{Type: mount.TypeBind, Source: dir + "/c", Target: "/short"},
+	}
+	task := assignment.Task{Volumes: []assignment.Volume{{Source: "outer", HostPath: dir}}, Spec: &assignment.Spec{}}
+	task.Spec.Task.ContainerSpec = &swarm.ContainerSpec{Mounts: binds}
+	task.Spec.Run = &runspec.Spec{Binds: []runspec.Bind{{Target: "/short"}}}
+	mounts, err := volumeMounts(task, binds)
+	if err != nil {
+		t.Fatal(err)
+	}
+	volumes := &recordingVolumes{}
+	executor := &Executor{cfg: Config{Volumes: volumes}}
+	if err := executor.provideVolumes(t.Context(), task, mounts); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff([]string{"/option", "/short"}, volumes.created); diff != "" {
+		t.Error(diff)
 	}
 }

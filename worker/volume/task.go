@@ -42,7 +42,7 @@ func (a *Agent) Prepare(ctx context.Context, v assignment.Volume, m mount.Mount)
 		if err := a.createProtected(ctx, v, m); err != nil {
 			return err
 		}
-		mayLackSubpath := v.Create || v.HostPath != ""
+		mayLackSubpath := v.Create || v.CreateSubpath
 		if err := noteOwner(p, v, data); err != nil || data == "" || !mayLackSubpath || p.External {
 			return err
 		}
