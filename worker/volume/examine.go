@@ -71,13 +71,14 @@ func (e examination) examineMount(ctx context.Context, target string) (isFinal b
 func (e examination) examineBind(ctx context.Context, m taskstate.DataMount) (isFinal bool) {
 	a := e.agent
 	name := a.hostPath(m.HostPath)
-	if a.cfg.Host == nil { // a simulated host has no mount points
+	mayHoldData := slices.Contains(e.task.HostData(), m.HostPath)
+	if mayHoldData && a.cfg.Host == nil { // a simulated host has no mount points
 		m.Boundary = hostinfo.Boundary(name)
 	}
 	tracked := e.task.VolumeOf(m)
 	switch {
 	case tracked != nil && tracked.Location.Path == m.HostPath:
-	case !slices.Contains(e.task.HostData(), m.HostPath):
+	case !mayHoldData:
 		return true
 	case hostinfo.OnSharedStorage(name): // its server may be unreachable, so it is not touched
 		e.found.Untracked = append(e.found.Untracked, m.HostPath)
