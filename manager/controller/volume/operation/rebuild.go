@@ -129,7 +129,7 @@ func (pl *Planner) RestoreLost(listings []Listing) []*state.VolumeOperation {
 		pl.start(&state.VolumeOperation{Type: typeImages, Repository: r}, nil)
 	}
 	pl.reportUnknownVolumes(listings, stateAt)
-	pl.reportUntrackedPaths()
+	pl.reportUntrackedPaths(stateAt)
 	notes.WriteString(pl.rerunJobs())
 	pl.start(&state.VolumeOperation{Type: typeRebuild, Result: notes.String()}, nil)
 	return pl.planned

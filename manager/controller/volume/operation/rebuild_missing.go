@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/api/stackspec"
+	"shoal/core/taskstate"
 	"shoal/internal/id"
 	"shoal/manager/plan/query"
 	"shoal/manager/task/binding"
@@ -34,17 +35,31 @@ func (pl *Planner) reportUnknownVolumes(listings []Listing, stateAt time.Time) {
 }
 
 // reportUntrackedPaths fails for the data on the lost hosts that no backup can have, unless a user has accepted that.
-func (pl *Planner) reportUntrackedPaths() {
+func (pl *Planner) reportUntrackedPaths(stateAt time.Time) {
 	if !pl.v.Cluster().Rebuilding {
 		return
 	}
 	for _, data := range query.UncoveredData(pl.v) {
 		s, isOfService := data.Owner.(*state.Service)
-		if isOfService && path.IsAbs(data.Name) && !query.AcceptsNoBackup(pl.v, s.Spec.Labels[stackspec.Label]) {
+		if !isOfService || !path.IsAbs(data.Name) {
+			continue
+		}
+		if !hasSurvived(pl.v, s, stateAt) && !query.AcceptsNoBackup(pl.v, s.Spec.Labels[stackspec.Label]) {
 			err := fmt.Errorf("backups do not include this path of service %s; copy or mount it on the new hosts", s.Spec.Name)
 			pl.failRestore(state.VolumePart{Ref: data.Name}, err)
 		}
 	}
+}
+
+// hasSurvived reports whether each replica of a service still runs the task that the restored state has for it.
+func hasSurvived(v *state.View, s *state.Service, stateAt time.Time) bool {
+	var survivors int
+	for t := range v.TasksOfService(s.ID) {
+		if t.Status.State == taskstate.Running && t.CreatedAt.Before(stateAt) && !down(v, t.NodeID) {
+			survivors++
+		}
+	}
+	return s.Spec.Mode.Replicated != nil && survivors > 0 && survivors >= s.Replicas()
 }
 
 // isStranded reports whether a volume would be lost if its node, which is down, were removed.

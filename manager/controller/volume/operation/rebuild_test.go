@@ -258,3 +258,19 @@ func TestRebuildFailsForAPathThatNoBackupHas(t *testing.T) {
 		wantError(t, restores[0].Error, "this path of service certbot")
 	})
 }
+
+func TestAPathOnASurvivingNodeIsNotMissing(t *testing.T) {
+	withRepository(t, func(w *world) {
+		service, revision := statetest.Service("certbot", 1)
+		task := statetest.Task(id.New(), "certbot", 1, slices.Collect(w.View().Nodes())[0].ID)
+		task.Status.State = taskstate.Running
+		task.CreatedAt = time.Now()
+		w.Put(service, revision, task)
+		if !hasSurvived(w.View(), service, task.CreatedAt.Add(time.Hour)) {
+			t.Error("a task of the restored state counts as lost, although its node is up")
+		}
+		if hasSurvived(w.View(), service, task.CreatedAt.Add(-time.Hour)) {
+			t.Error("a replacement task counts as a survivor")
+		}
+	})
+}
