@@ -45,15 +45,19 @@ func (c *cluster) reportData(kind imageKind) {
 		} else if len(task.Volumes) > 0 {
 			m.Volume = v.PersistentVolume(task.Volumes[0].VolumeID).Location.EngineName
 		}
-		storage := &taskstate.Storage{Database: kind.database, Mounts: []taskstate.DataMount{m}}
-		changes, err := safeguard.PlanStorage(state.NewDraft(v), task.ID, storage, time.Now())
-		for _, change := range changes {
-			if p, ok := change.Object().(*state.PersistentVolume); ok {
-				c.locked(func() { c.data[p.Location.ID] += "" })
-			}
-		}
-		c.apply(changes, err)
+		c.reportStorage(task.ID, &taskstate.Storage{Database: kind.database, Mounts: []taskstate.DataMount{m}})
 	}
+}
+
+// reportStorage also gives the node the data that its task reports.
+func (c *cluster) reportStorage(taskID string, storage *taskstate.Storage) {
+	changes, err := safeguard.PlanStorage(state.NewDraft(c.store.View()), taskID, storage, time.Now())
+	for _, change := range changes {
+		if p, ok := change.Object().(*state.PersistentVolume); ok {
+			c.locked(func() { c.data[p.Location.ID] += "" })
+		}
+	}
+	c.apply(changes, err)
 }
 
 func namedVolume(name, stack string) []mount.Mount {

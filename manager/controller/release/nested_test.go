@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"shoal/api/stackspec"
+	"shoal/api/volumespec"
 	"shoal/core/taskstate"
 	"shoal/manager/plan/query"
 	"shoal/manager/task/binding"
-	"shoal/manager/task/safeguard"
 	"shoal/raftstore/state"
 )
 
@@ -18,7 +18,7 @@ func (c *cluster) reportMount(service string, m taskstate.DataMount) {
 	v := c.store.View()
 	for task := range v.TasksOfService(v.ServiceByName(service).ID) {
 		if task.Status.State == taskstate.Running {
-			c.apply(safeguard.PlanStorage(state.NewDraft(v), task.ID, &taskstate.Storage{Mounts: []taskstate.DataMount{m}}, time.Now()))
+			c.reportStorage(task.ID, &taskstate.Storage{Mounts: []taskstate.DataMount{m}})
 		}
 	}
 }
@@ -103,4 +103,82 @@ func TestPartsOfAProjectDirectoryStartOnOneNode(t *testing.T) {
 			}
 		})
 	}
+}
+
+// withPart returns a stack whose service shop_app mounts /srv/data, and shop_part the given directory.
+func withPart(dir string, edits ...func(*stackspec.Deploy)) stackspec.Deploy {
+	shop := storing("shop_app", hostDirectory("/srv/data"))
+	shop.Spec.Services = append(shop.Spec.Services, storing("shop_part", hostDirectory(dir), edits...).Spec.Services...)
+	return shop
+}
+
+// deployWithPart deploys withPart, and lets shop_part start once its directory is tracked.
+func (c *cluster) deployWithPart(dir string, edits ...func(*stackspec.Deploy)) {
+	c.post(shopStack, storing("shop_app", hostDirectory("/srv/data")))
+	c.reportMount("shop_app", taskstate.DataMount{HostPath: "/srv/data"})
+	c.post(shopStack, withPart(dir, edits...))
+	c.reportMount("shop_part", taskstate.DataMount{HostPath: dir})
+}
+
+func TestChangedPathInsideADirectory(t *testing.T) {
+	for name, test := range map[string]struct{ from, to, refusal string }{
+		"another part":      {"/srv/data/uploads", "/srv/data/uploads2", "the empty directory /srv/data/uploads2"},
+		"whole to part":     {"/srv/data", "/srv/data/uploads", "the empty directory /srv/data/uploads"},
+		"part to elsewhere": {"/srv/data/uploads", "/srv/uploads", "the empty directory /srv/uploads"},
+		"part to whole":     {"/srv/data/uploads", "/srv/data", ""},
+		"same part":         {"/srv/data/uploads", "/srv/data/uploads/", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(c *cluster) {
+				c.deployWithPart(test.from)
+				if test.refusal != "" {
+					c.refused(shopStack, withPart(test.to), test.refusal)
+				} else {
+					c.post(shopStack, withPart(test.to))
+				}
+			})
+		})
+	}
+}
+
+func TestAPartKeepsItsVolumeThroughARenameAndARollback(t *testing.T) {
+	const part = "/srv/data/uploads"
+	run(t, func(c *cluster) {
+		usesDirectory := func(service string) {
+			t.Helper()
+			v := c.store.View()
+			var volumes []string
+			for task := range v.TasksOfService(v.ServiceByName(service).ID) {
+				for _, tv := range task.Volumes {
+					if task.Status.State == taskstate.Running {
+						volumes = append(volumes, v.PersistentVolume(tv.VolumeID).HostPath)
+					}
+				}
+			}
+			c.equal("volumes of "+service, strings.Join(volumes, " "), "/srv/data")
+		}
+		c.deployWithPart(part)
+		renamed := withPart(part)
+		renamed.Spec.Services[1].Name = "shop_uploads"
+		renamed.Prune = true
+		c.post(shopStack, renamed)
+		usesDirectory("shop_uploads")
+		c.post(shopStack+"/rollback", nil)
+		usesDirectory("shop_part")
+	})
+}
+
+func TestACacheInsideALostDirectoryDoesNotEmptyIt(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.post(shopStack, storing("shop_app", hostDirectory("/srv/data")))
+		c.reportMount("shop_app", taskstate.DataMount{HostPath: "/srv/data"})
+		was := binding.Copies(c.store.View(), binding.DirectoryName("/srv/data"))[0]
+		c.locked(func() { delete(c.data, was.Location.ID) })
+		c.wait(time.Minute)
+		cache := withLabel(volumespec.LabelOnNodeLoss, volumespec.Empty)
+		c.post(shopStack, withPart("/srv/data/cache", cache, placed("node.id=="+was.Location.NodeID)))
+		if p := c.store.View().PersistentVolume(was.ID); p.Phase != volumespec.Lost || p.Location.ID != was.Location.ID {
+			t.Errorf("the lost volume has become %+v", p)
+		}
+	})
 }

@@ -86,6 +86,9 @@ func (c DataCheck) checkSuccessor(old *state.Service, was binding.Mount, p *stat
 	mounts := spec.TaskTemplate.ContainerSpec.Mounts
 	next := binding.DataMounts(c.View, spec)
 	if i := slices.IndexFunc(next, func(m binding.Mount) bool { return m.Source == was.Source }); i >= 0 {
+		if err := c.checkParts(old, was); err != nil {
+			return err
+		}
 		return c.checkTarget(old, was, next[i])
 	}
 	if was.Anonymous && old != c.Old {
@@ -104,6 +107,36 @@ func (c DataCheck) checkSuccessor(old *state.Service, was binding.Mount, p *stat
 	}
 	return apierr.Conflict("would start empty at %s, because it no longer mounts %s there: mount it again, or %s",
 		was.Target, describeData(was), startOver(old, was))
+}
+
+// checkParts compares the paths of the bind mounts that lead into one directory's volume, which the new spec still uses.
+func (c DataCheck) checkParts(old *state.Service, volume binding.Mount) error {
+	if volume.HostPath == "" {
+		return nil
+	}
+	for _, was := range binding.Directories(&old.Spec.TaskTemplate) {
+		if was.ReadOnly || binding.TrackedDirectory(c.Before, &old.Spec, was.HostPath) != volume.HostPath {
+			continue
+		}
+		mounts := c.Next.Spec.TaskTemplate.ContainerSpec.Mounts
+		i := slices.IndexFunc(mounts, func(m mount.Mount) bool { return path.Clean(m.Target) == was.Target })
+		if i < 0 || c.wasMounted(old, datapath.HostDirectory(mounts[i])) {
+			continue
+		}
+		if err := c.checkReplacement(old, was, mounts[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// wasMounted reports whether a service, or another one of its stack, had a bind mount of dir before the request.
+func (c DataCheck) wasMounted(s *state.Service, dir string) bool {
+	mountsDir := func(s *state.Service) bool {
+		return slices.ContainsFunc(binding.Directories(&s.Spec.TaskTemplate), func(m binding.Mount) bool { return m.HostPath == dir })
+	}
+	stack := s.Spec.Labels[stackspec.Label]
+	return mountsDir(s) || stack != "" && slices.ContainsFunc(slices.Collect(c.Before.ServicesOfStack(stack)), mountsDir)
 }
 
 // checkTarget refuses to mount private files elsewhere, unless the program is told so too, or has written there all along.

@@ -82,21 +82,31 @@ func implicitMounts(v *state.View, spec *swarm.ServiceSpec, anonymous []*state.P
 			mounts = merge(mounts, m)
 		}
 	}
-	for _, m := range Directories(&spec.TaskTemplate) {
-		m.HostPath = TrackedDirectory(v, spec, m.HostPath)
-		if m.HostPath == "" || isGlobal(spec) {
-			continue
-		}
-		m.Source = DirectoryName(m.HostPath)
-		if IsOnEveryNode(v, m.Source) {
-			m.OnNodeLoss = volumespec.Empty
-		}
-		mounts = merge(mounts, m)
+	if !isGlobal(spec) {
+		mounts = append(mounts, trackedDirectories(v, spec)...)
 	}
 	if len(mounts) > 0 && failsOver(v, spec) { // its user has chosen to continue on another node
 		for i := range mounts {
 			mounts[i].OnNodeLoss = volumespec.Empty
 		}
+	}
+	return mounts
+}
+
+// trackedDirectories returns one mount for each volume that has the data of a spec's bind mounts.
+func trackedDirectories(v *state.View, spec *swarm.ServiceSpec) (mounts []Mount) {
+	for _, m := range Directories(&spec.TaskTemplate) {
+		dir := TrackedDirectory(v, spec, m.HostPath)
+		if dir == "" {
+			continue
+		}
+		m.Source = DirectoryName(dir)
+		m.IsPart = dir != m.HostPath
+		m.HostPath = dir
+		if IsOnEveryNode(v, m.Source) {
+			m.OnNodeLoss = volumespec.Empty
+		}
+		mounts = merge(mounts, m)
 	}
 	return mounts
 }

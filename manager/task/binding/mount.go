@@ -30,6 +30,7 @@ type Mount struct {
 	Source     string
 	Target     string // the first
 	HostPath   string // set for a bind mount
+	IsPart     bool   // it has only a part of that directory, so it may leave the volume but not empty it
 	Anonymous  bool
 	Cluster    bool // it requires a claim
 	ReadOnly   bool
@@ -61,6 +62,7 @@ func merge(mounts []Mount, next Mount) []Mount {
 		return append(mounts, next)
 	}
 	mounts[i].ReadOnly = mounts[i].ReadOnly && next.ReadOnly
+	mounts[i].IsPart = mounts[i].IsPart && next.IsPart
 	return mounts
 }
 

@@ -208,7 +208,8 @@ func (r *Request) use(n need, p *state.PersistentVolume) (need, *Conflict) {
 		return n, c
 	}
 	gone := p.Phase == volumespec.Lost || p.Location.Driver.Local() && Away(r.view.Node(p.Location.NodeID))
-	if p.Operation == "" && !p.Held && (p.Location.ID == "" && !gone || n.soft && gone || neverCreated(r.view, p)) {
+	mayEmpty := n.soft && !n.IsPart
+	if p.Operation == "" && !p.Held && (p.Location.ID == "" && !gone || mayEmpty && gone || neverCreated(r.view, p)) {
 		n.fresh = true
 		return n, nil
 	}
