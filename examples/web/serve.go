@@ -40,7 +40,7 @@ func serve(ctx context.Context) error {
 		return err
 	}
 	defer stopEchoes()
-	server := &http.Server{Handler: handler(), ReadHeaderTimeout: 5 * time.Second}
+	server := &http.Server{Handler: handler(), ReadHeaderTimeout: time.Minute}
 	failed := make(chan error, 1)
 	go func() { failed <- server.Serve(l) }()
 	select {

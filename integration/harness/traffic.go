@@ -88,7 +88,8 @@ func DescribeLoad(r load.Report) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "%d sent, %d failed, %d resets, %d retried, %d new and %d kept connections, ",
 		r.Sent, r.Failed, r.Resets, r.Retried, r.Opened, r.Reused)
-	fmt.Fprintf(&text, "p50 %v p99 %v max %v, clients %v, versions %v", r.Latency.P50, r.Latency.P99, r.Latency.Max, r.Clients, r.Versions)
+	fmt.Fprintf(&text, "p50 %v p99 %v max %v at %s, ", r.Latency.P50, r.Latency.P99, r.Latency.Max, r.SlowestAt.Format("15:04:05.000"))
+	fmt.Fprintf(&text, "own stall %v, clients %v, versions %v", r.Stalled, r.Clients, r.Versions)
 	for _, f := range r.Failures[:min(len(r.Failures), 20)] {
 		fmt.Fprintf(&text, "\n%s %s from %s after %v, kept %v: %s", f.At.Format("15:04:05.000"), f.URL, f.From, f.Took, f.Kept, f.Err)
 	}

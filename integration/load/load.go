@@ -97,13 +97,33 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 			}
 		})
 	}
+	var stalled time.Duration
+	watching, stopWatching := context.WithCancel(ctx)
+	workers.Go(func() { stalled = longestStall(watching) })
 	start := time.Now()
 	pace(ctx, cfg, start, jobs)
+	stopWatching()
 	close(jobs)
 	asked := time.Since(start)
 	workers.Wait()
 	r.kept.CloseIdleConnections()
-	return r.book.report(asked), nil
+	report := r.book.report(asked)
+	report.Stalled = stalled
+	return report, nil
+}
+
+// longestStall returns the longest time for which this process did not run, until ctx ends.
+func longestStall(ctx context.Context) (longest time.Duration) {
+	const interval = 100 * time.Millisecond
+	for {
+		due := time.Now().Add(interval)
+		select {
+		case <-time.After(interval):
+			longest = max(longest, time.Since(due))
+		case <-ctx.Done():
+			return longest
+		}
+	}
 }
 
 func transport(cfg Config, keep bool) *http.Transport {

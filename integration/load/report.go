@@ -36,6 +36,9 @@ type Report struct {
 
 	Asked   time.Duration // how long requests were sent
 	Latency Latency       // of those that succeeded, from when they were due
+
+	SlowestAt time.Time     // when the slowest of them was due
+	Stalled   time.Duration // the longest time for which the generator itself did not run
 }
 
 // Latency is within 6 % of what was measured; Max is exact.
@@ -102,6 +105,9 @@ func (b *book) write(j job, o outcome) {
 		b.r.Opened++
 	}
 	if o.err == nil {
+		if o.took > b.took.max {
+			b.r.SlowestAt = j.due
+		}
 		b.took.add(o.took)
 		b.answered(string(o.body))
 		return
