@@ -1,5 +1,5 @@
-// Command testcpu runs a test program, and appends its CPU seconds and its directory to the file $SHOAL_CPU_LOG.
-// Pass it to go test -exec.
+// Command testcpu runs a test program in its own session, and appends its CPU seconds and its directory
+// to the file $SHOAL_CPU_LOG. Pass it to go test -exec.
 package main
 
 import (
@@ -32,6 +32,9 @@ func run(log string, command []string) error {
 	test.Stdin = os.Stdin
 	test.Stdout = os.Stdout
 	test.Stderr = os.Stderr
+	// The scheduler shares the processors between sessions. In that of make, a test's load generator would get
+	// a fraction of one share, beside the compiler and the other tests, while each daemon of a lab has a whole one.
+	test.SysProcAttr = &unix.SysProcAttr{Setsid: true, Pdeathsig: unix.SIGINT}
 	errTest := test.Run()
 	if errCounter != nil { // a container may forbid it, and the test's result does not depend on it
 		return errTest
