@@ -51,11 +51,16 @@ func NewSiteOf(t testing.TB, cfg lab.Config) *Site {
 // FormSite is NewSite with a cluster on it.
 func FormSite(t testing.TB, hosts, managers int, perHost ...lab.HostConfig) *Site {
 	t.Helper()
-	s := NewSite(t, hosts, perHost...)
+	return NewSite(t, hosts, perHost...).Form(t, managers)
+}
+
+// Form makes all hosts one cluster, and returns s once they are ready.
+func (s *Site) Form(t testing.TB, managers int) *Site {
+	t.Helper()
 	if err := s.FormShoal(t.Context(), managers, "--metrics-addr", net.JoinHostPort("0.0.0.0", MetricsPort)); err != nil {
 		t.Fatal(err)
 	}
-	s.AwaitReady(t, s.Host(1), hosts)
+	s.AwaitReady(t, s.Host(1), len(s.Hosts()))
 	return s
 }
 

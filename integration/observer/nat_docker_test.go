@@ -10,7 +10,7 @@ import (
 	"shoal/internal/test/tiertest"
 )
 
-// TestObserverAcrossNAT runs all tasks behind masquerading routers. The manager is behind 1:1 NAT, so it encrypts by default.
+// TestObserverAcrossNAT runs all tasks behind masquerading routers. The manager is behind 1:1 NAT.
 func TestObserverAcrossNAT(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
@@ -18,7 +18,8 @@ func TestObserverAcrossNAT(t *testing.T) {
 	for _, nat := range []lab.NAT{lab.OneToOne, "", lab.Masquerade, lab.RandomPorts} {
 		hosts = append(hosts, lab.HostConfig{Engine: "newest", NAT: nat, NoAddressFlags: true})
 	}
-	s := newSiteOn(t, harness.FormSite(t, len(hosts), 1, hosts...))
+	config := lab.Config{Hosts: len(hosts), PerHost: hosts, Shoal: harness.ShoalBin(t), DefaultEncryption: true}
+	s := newSiteOn(t, harness.NewSiteOf(t, config).Form(t, 1))
 	s.managers = s.Hosts()[:1]
 	s.proxies = []*lab.Host{s.Host(2), s.Host(1)} // the first must reach its own address
 	for _, h := range s.proxies {
