@@ -17,6 +17,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"golang.org/x/time/rate"
 
+	"shoal/api/volumespec"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/internal/test/tiertest"
@@ -69,6 +70,12 @@ func mountVolume(t *testing.T, s *harness.Site, name string) {
 	s.Converged(t, s.Host(1), name, 1)
 }
 
+// mountUnscheduled is mountVolume without the automatic backups, which would meet the faults of the other scenarios.
+func mountUnscheduled(t *testing.T, s *harness.Site, name string) {
+	s.CreateService(t, name, "--mount source="+name+",target=/data,volume-label="+volumespec.LabelBackup+"=false")
+	s.Converged(t, s.Host(1), name, 1)
+}
+
 // stalledUploads takes both of the node's slots for scheduled backups, which the retries need.
 func stalledUploads(t *testing.T, s *harness.Site) {
 	h := s.Host(1)
@@ -96,7 +103,7 @@ func stalledUploads(t *testing.T, s *harness.Site) {
 func stalledDownload(t *testing.T, s *harness.Site) {
 	h := s.Host(1)
 	fault := faultyRepository(t, s, "download")
-	mountVolume(t, s, "intact")
+	mountUnscheduled(t, s, "intact")
 	harness.Shoal(t, h, "volume", "backup", "--repo", "download", "intact")
 	fault.Store(new(neverRespond))
 	out, code := harness.ExitCode(t, h, "volume", "verify", "--repo", "download", "intact")
@@ -122,7 +129,7 @@ func slowUpload(t *testing.T, s *harness.Site) {
 	h := s.Host(1)
 	limit := rate.NewLimiter(96<<10, 32<<10)
 	faultyRepository(t, s, "slow").Store(new(func(r *http.Request) { r.Body = throttledBody{r.Body, limit} }))
-	mountVolume(t, s, "large")
+	mountUnscheduled(t, s, "large")
 	data := harness.EngineDocker(t, h, "volume", "inspect", "-f", "{{.Mountpoint}}", "large")
 	harness.OnHost(t, h, "head -c 30M /dev/urandom >%s/ballast", data)
 	harness.Shoal(t, h, "volume", "backup", "--repo", "slow", "large")
