@@ -60,6 +60,9 @@ func TestRollingUpgrade(t *testing.T) {
 		for _, h := range []*lab.Host{u.worker, first, last} {
 			u.restart(h, u.current)
 		}
+		for _, h := range u.Hosts() {
+			h.Daemon().Favor() // without the kernel's WireGuard, it carries all traffic from now on
+		}
 		u.finalize()
 		u.team.admin.Expect(t, "shoal status", 0, "all traffic between nodes is encrypted")
 		u.checkPhase("finalized", last)
