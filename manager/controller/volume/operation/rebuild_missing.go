@@ -55,7 +55,7 @@ func (pl *Planner) reportUntrackedPaths(stateAt time.Time) {
 func hasSurvived(v *state.View, s *state.Service, stateAt time.Time) bool {
 	var survivors int
 	for t := range v.TasksOfService(s.ID) {
-		hasReconnected := !down(v, t.NodeID) && !v.Awaits(t.NodeID)
+		hasReconnected := !down(v, t.NodeID) && v.HasReported(t.NodeID)
 		if hasReconnected && t.Status.State == taskstate.Running && t.CreatedAt.Before(stateAt) {
 			survivors++
 		}

@@ -272,5 +272,9 @@ func TestAPathOnASurvivingNodeIsNotMissing(t *testing.T) {
 		if hasSurvived(w.View(), service, task.CreatedAt.Add(-time.Hour)) {
 			t.Error("a replacement task counts as a survivor")
 		}
+		w.Apply(state.Delete(state.KindNodeStorage, task.NodeID))
+		if hasSurvived(w.View(), service, task.CreatedAt.Add(time.Hour)) {
+			t.Error("a node that has not reported counts as a survivor")
+		}
 	})
 }
