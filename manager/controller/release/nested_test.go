@@ -182,3 +182,25 @@ func TestACacheInsideALostDirectoryDoesNotEmptyIt(t *testing.T) {
 		}
 	})
 }
+
+func TestChangedPathToADirectoryThatExists(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.deployWithPart("/srv/data/uploads")
+		c.refused(shopStack, withPart("/srv/data/photos"), "set bind.create_host_path to false if the directory exists")
+		c.post(shopStack, withPart("/srv/data/photos", func(d *stackspec.Deploy) { d.Spec.Services[0].Run = nil }))
+	})
+}
+
+func TestChangedPathToThePartOfAnotherService(t *testing.T) {
+	run(t, func(c *cluster) {
+		withThird := func(dir string) stackspec.Deploy {
+			shop := withPart(dir)
+			shop.Spec.Services = append(shop.Spec.Services, storing("shop_third", hostDirectory("/srv/data/photos")).Spec.Services...)
+			return shop
+		}
+		c.deployWithPart("/srv/data/uploads")
+		c.refused(shopStack, withThird("/srv/data/photos"), "the empty directory /srv/data/photos")
+		c.post(shopStack, withThird("/srv/data/uploads"))
+		c.post(shopStack, withThird("/srv/data/photos"))
+	})
+}

@@ -158,7 +158,8 @@ func (c DataCheck) checkReplacement(old *state.Service, was binding.Mount, m mou
 	isCreated := slices.Contains(query.Deref(c.Next.Run).Binds, runspec.Bind{Target: was.Target})
 	switch {
 	case dir != "" && isCreated && !binding.HasVolume(c.View, binding.DirectoryName(dir)):
-		return apierr.Conflict("would start on the empty directory %s, although the data at %s is in %s: mount that again, or %s",
+		return apierr.Conflict("would start on the empty directory %s, although the data at %s is in %s: mount that again, "+
+			"or set bind.create_host_path to false if the directory exists, or %s",
 			dir, was.Target, describeData(was), startOver(old, was))
 	case m.Type == mount.TypeVolume && m.Source == "":
 		return apierr.Conflict("would start on an empty anonymous volume, although the data at %s is in %s: mount that again, or %s",
