@@ -64,15 +64,12 @@ func neverRespond(r *http.Request) {
 	panic(http.ErrAbortHandler)
 }
 
-// mountVolume starts a service with the volume of the same name.
-func mountVolume(t *testing.T, s *harness.Site, name string) {
-	s.CreateService(t, name, "--mount source="+name+",target=/data")
-	s.Converged(t, s.Host(1), name, 1)
-}
+// unscheduled is a mount option against the automatic backups, which would meet the faults of the other scenarios.
+const unscheduled = "volume-label=" + volumespec.LabelBackup + "=false"
 
-// mountUnscheduled is mountVolume without the automatic backups, which would meet the faults of the other scenarios.
-func mountUnscheduled(t *testing.T, s *harness.Site, name string) {
-	s.CreateService(t, name, "--mount source="+name+",target=/data,volume-label="+volumespec.LabelBackup+"=false")
+// mountVolume starts a service with the volume of the same name.
+func mountVolume(t *testing.T, s *harness.Site, name string, options ...string) {
+	s.CreateService(t, name, "--mount "+strings.Join(append(options, "source="+name, "target=/data"), ","))
 	s.Converged(t, s.Host(1), name, 1)
 }
 
@@ -103,7 +100,7 @@ func stalledUploads(t *testing.T, s *harness.Site) {
 func stalledDownload(t *testing.T, s *harness.Site) {
 	h := s.Host(1)
 	fault := faultyRepository(t, s, "download")
-	mountUnscheduled(t, s, "intact")
+	mountVolume(t, s, "intact", unscheduled)
 	harness.Shoal(t, h, "volume", "backup", "--repo", "download", "intact")
 	fault.Store(new(neverRespond))
 	out, code := harness.ExitCode(t, h, "volume", "verify", "--repo", "download", "intact")
@@ -129,7 +126,7 @@ func slowUpload(t *testing.T, s *harness.Site) {
 	h := s.Host(1)
 	limit := rate.NewLimiter(96<<10, 32<<10)
 	faultyRepository(t, s, "slow").Store(new(func(r *http.Request) { r.Body = throttledBody{r.Body, limit} }))
-	mountUnscheduled(t, s, "large")
+	mountVolume(t, s, "large", unscheduled)
 	data := harness.EngineDocker(t, h, "volume", "inspect", "-f", "{{.Mountpoint}}", "large")
 	harness.OnHost(t, h, "head -c 30M /dev/urandom >%s/ballast", data)
 	harness.Shoal(t, h, "volume", "backup", "--repo", "slow", "large")
