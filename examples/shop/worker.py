@@ -5,6 +5,7 @@ import json
 import os
 import signal
 import time
+import urllib.error
 import urllib.request
 
 from store import UPLOADS, transaction
@@ -32,8 +33,12 @@ while not stopping:
     with transaction() as db:
         db.execute("select id, name from products where checksum is null order by id limit 1")
         pending = db.fetchone()
-    if pending:
+    if not pending:
+        time.sleep(1)
+        continue
+    try:
         process(pending)
-    else:
+    except urllib.error.URLError as error:  # as in a clone, which reaches nothing outside its stack
+        print("will retry product", pending["id"], error)
         time.sleep(1)
 print("worker stopped")
