@@ -32,6 +32,9 @@ func NewHandler(a Agent) http.Handler {
 	if checker, ok := a.(PathChecker); ok {
 		methods["missing-paths"] = query(checker.MissingPaths)
 	}
+	if barrier, ok := a.(Synchronizer); ok {
+		methods["advance"] = change(barrier.Advance)
+	}
 	if disks, ok := a.(DiskAgent); ok {
 		methods["call-driver"] = query(disks.CallDriver)
 		methods["note-disks"] = change(disks.NoteDisks)

@@ -215,6 +215,10 @@ type SnapshotRequest struct {
 	Headroom Headroom           `json:",omitzero"`
 	// Precopy only prepares the targets, so that the next call has little left to copy. It pauses nothing.
 	Precopy bool `json:",omitempty"`
+	// Barrier makes the call one of several, on different nodes, that capture one instant. It stops at each Stage.
+	Barrier string `json:",omitempty"`
+	// Held is shared storage that another node copies. Its writers on this node are paused meanwhile.
+	Held []volumespec.Location `json:",omitempty"`
 }
 
 // Pair is a volume and the location of its snapshot.
@@ -225,6 +229,8 @@ type Repository struct {
 	URL      string
 	Password string
 	Env      []string `json:",omitempty"` // NAME=VALUE
+	// IsReadOnly refuses every change, and takes no lock.
+	IsReadOnly bool `json:",omitempty"`
 	// FilePassword is set if restic reads the password's file differently; see SetPassword.
 	FilePassword []byte `json:",omitempty"`
 }

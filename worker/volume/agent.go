@@ -56,6 +56,7 @@ type Agent struct {
 	locks    locks
 	probes   probes
 	tickets  tickets
+	barriers barriers
 	exports  exports
 	promises promises
 	drivers  *csi.Drivers

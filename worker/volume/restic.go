@@ -79,6 +79,13 @@ func (r repository) check() error {
 
 // command returns a run of restic that ends with errStalled if it makes no progress.
 func (r repository) command(ctx context.Context, stdout io.Writer, args ...string) (*command, error) {
+	if r.IsReadOnly {
+		if !slices.Contains([]string{"cat", "dump", "list", "ls", "restore", "snapshots"}, args[0]) {
+			return nil, apierr.Precondition("this cluster is a trial rebuild, which only reads the repository")
+		}
+		args = slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return arg == "--no-lock=false" })
+		args = append([]string{"--no-lock"}, args...)
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	c, err := newCommand(ctx, volumerpc.Restic, append([]string{"--no-cache"}, args...)...)
 	if err != nil {

@@ -46,28 +46,43 @@ func (a *Agent) Snapshot(ctx context.Context, r volumerpc.SnapshotRequest, repor
 	for _, pair := range r.Pairs {
 		seen[pair.From.ID], seen[pair.To.ID] = true, true
 	}
-	if len(r.Pairs) == 0 || len(seen) != 2*len(r.Pairs) {
+	if len(r.Pairs)+len(r.Held) == 0 || len(seen) != 2*len(r.Pairs) {
 		return result, apierr.Invalid("a snapshot needs at least one pair of locations, and each location only once")
 	}
-	result, err = a.capture(ctx, r, true, report)
+	gate, leave := a.barriers.enter(r.Barrier)
+	defer leave()
+	hasFailed := func(pair volumerpc.Pair) bool {
+		_, isKnown := a.uncloneable.Load(pair.From.ID)
+		return isKnown
+	}
+	isRepetition := gate != nil && slices.ContainsFunc(r.Pairs, hasFailed)
+	result, err = a.capture(ctx, r, gate, !isRepetition, report)
+	if gate != nil && (errors.Is(err, errNotCloned) || errors.Is(err, errNoCloneRoom)) { // all nodes must start again
+		a.markUncloneable(r.Pairs)
+		return result, apierr.Unavailable("%v", err)
+	}
 	switch {
 	case errors.Is(err, errNotCloned):
 		a.cfg.Log.Info("copying files for snapshots, because some cannot be cloned", "error", err)
-		for _, pair := range r.Pairs {
-			a.uncloneable.Store(pair.From.ID, true)
-		}
+		a.markUncloneable(r.Pairs)
 	case errors.Is(err, errNoCloneRoom):
 		a.cfg.Log.Info("repeating a snapshot without clones", "reason", errNoCloneRoom)
 	default:
 		return result, err
 	}
-	return a.capture(ctx, r, false, report)
+	return a.capture(ctx, r, nil, false, report)
+}
+
+func (a *Agent) markUncloneable(pairs []volumerpc.Pair) {
+	for _, pair := range pairs {
+		a.uncloneable.Store(pair.From.ID, true)
+	}
 }
 
 // errNotCloned has causes such as a file with chattr +C on Btrfs, or one that ZFS has not written yet.
 var errNotCloned = errors.New("clone the files")
 
-func (a *Agent) capture(ctx context.Context, r volumerpc.SnapshotRequest, mayClone bool, report volumerpc.Report) (result volumerpc.Result, err error) {
+func (a *Agent) capture(ctx context.Context, r volumerpc.SnapshotRequest, gate *barrier, mayClone bool, report volumerpc.Report) (result volumerpc.Result, err error) {
 	err = a.openPairs(ctx, r.Pairs, nil, func(ctx context.Context, captures []capture) error {
 		if err := a.precopy(ctx, captures, a.newHeadroom(&r.Headroom), report); err != nil || r.Precopy {
 			return err
@@ -83,7 +98,10 @@ func (a *Agent) capture(ctx context.Context, r volumerpc.SnapshotRequest, mayClo
 				_ = flush(c.from.data) // or else the clones would wait for that
 			}
 		}
-		if result.TakenAt, result.Paused, err = a.quiesced(ctx, captures, r.Quiesce); err != nil {
+		if err := gate.pass(ctx, volumerpc.Precopied); err != nil {
+			return err
+		}
+		if result.TakenAt, result.Paused, err = a.quiesced(ctx, pause{captures: captures, held: r.Held, gate: gate}, r.Quiesce); err != nil {
 			return err
 		}
 		if err := applyClones(ctx, clones); err != nil {
@@ -196,8 +214,15 @@ func (j journal) hooked() []string {
 
 func (a *Agent) journalPath() string { return filepath.Join(a.cfg.StateDir, "paused.json") }
 
+// pause is the work that a snapshot does while the writers are paused.
+type pause struct {
+	captures []capture
+	held     []volumespec.Location
+	gate     *barrier // may be nil
+}
+
 // quiesced finishes the copies while the containers that write to the volumes are paused.
-func (a *Agent) quiesced(ctx context.Context, captures []capture, q volumespec.Quiesce) (at time.Time, paused time.Duration, err error) {
+func (a *Agent) quiesced(ctx context.Context, p pause, q volumespec.Quiesce) (at time.Time, paused time.Duration, err error) {
 	_, release, err := a.locks.acquire(ctx, using, pauseKey)
 	if err != nil {
 		return at, 0, err
@@ -206,7 +231,7 @@ func (a *Agent) quiesced(ctx context.Context, captures []capture, q volumespec.Q
 	if err := a.resume(ctx); err != nil {
 		return at, 0, err
 	}
-	writers, err := a.writers(ctx, captures)
+	writers, err := a.writers(ctx, p)
 	if err != nil {
 		return at, 0, err
 	}
@@ -232,7 +257,10 @@ func (a *Agent) quiesced(ctx context.Context, captures []capture, q volumespec.Q
 			return at, 0, err
 		}
 	}
-	return a.whilePaused(ctx, j, func(ctx context.Context) error { return a.finish(ctx, captures, writers) })
+	if err := p.gate.pass(ctx, volumerpc.Prepared); err != nil {
+		return at, 0, err
+	}
+	return a.whilePaused(ctx, j, func(ctx context.Context) error { return a.finish(ctx, p, writers) })
 }
 
 func (a *Agent) whilePaused(ctx context.Context, j journal, fn func(context.Context) error) (at time.Time, paused time.Duration, err error) {
@@ -264,17 +292,45 @@ func (a *Agent) whilePaused(ctx context.Context, j journal, fn func(context.Cont
 }
 
 // finish makes the copies equal to their sources, and checks that nothing wrote meanwhile.
-func (a *Agent) finish(ctx context.Context, captures []capture, before []engine.VolumeUser) error {
-	for _, c := range captures {
+func (a *Agent) finish(ctx context.Context, p pause, before []engine.VolumeUser) error {
+	if err := a.flushHeld(ctx, p.held); err != nil {
+		return err
+	}
+	if err := p.gate.pass(ctx, volumerpc.Paused); err != nil {
+		return err
+	}
+	for _, c := range p.captures {
 		if err := a.finishCapture(ctx, c); err != nil {
 			return err
 		}
 	}
-	after, err := a.writers(ctx, captures)
+	p.gate.reach(volumerpc.Captured)
+	if len(p.held) > 0 {
+		if err := p.gate.pass(ctx, volumerpc.Captured); err != nil {
+			return err
+		}
+	}
+	after, err := a.writers(ctx, p)
 	if err == nil && !slices.EqualFunc(before, after, func(b, a engine.VolumeUser) bool { return a.ID == b.ID && a.Paused }) {
 		return apierr.Unavailable("a container started or stopped during the snapshot")
 	}
 	return err
+}
+
+// flushHeld sends the writes of this node to the shared storage, where the node that copies can see them.
+func (a *Agent) flushHeld(ctx context.Context, held []volumespec.Location) error {
+	for _, l := range held {
+		_, from, release, err := a.read(ctx, l)
+		if err != nil {
+			return err
+		}
+		err = flush(from.data)
+		release()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (a *Agent) finishCapture(ctx context.Context, c capture) error {
@@ -293,10 +349,11 @@ func (a *Agent) finishCapture(ctx context.Context, c capture) error {
 }
 
 // writers returns the running containers that can write to the volumes, ordered by ID.
-func (a *Agent) writers(ctx context.Context, captures []capture) ([]engine.VolumeUser, error) {
+func (a *Agent) writers(ctx context.Context, p pause) ([]engine.VolumeUser, error) {
 	users, err := a.engine.VolumeUsers(ctx, "")
 	users = slices.DeleteFunc(users, func(u engine.VolumeUser) bool {
-		return !slices.ContainsFunc(captures, func(c capture) bool { return u.Writable[c.from.engineName] })
+		writesHeld := slices.ContainsFunc(p.held, func(l volumespec.Location) bool { return u.Writable[l.EngineName] })
+		return !writesHeld && !slices.ContainsFunc(p.captures, func(c capture) bool { return u.Writable[c.from.engineName] })
 	})
 	slices.SortFunc(users, func(a, b engine.VolumeUser) int { return cmp.Compare(a.ID, b.ID) })
 	return users, err
