@@ -34,6 +34,8 @@ type Swarm struct {
 	RestoredAt time.Time `json:",omitzero"`
 	// Rebuilding means that the state comes from a repository, and that its volumes have yet to be restored.
 	Rebuilding bool `json:",omitempty"`
+	// TrialRebuild is set if the cluster only tests the backups of another.
+	TrialRebuild *TrialRebuild `json:",omitempty"`
 	// MeshPool is set if the routing mesh does not use the default pool.
 	MeshPool netip.Prefix `json:",omitzero"`
 }
@@ -126,4 +128,10 @@ type ClientResponse struct {
 	RootCert    []byte // PEM
 	// Credential is the name by which the certificate can be revoked, or "".
 	Credential string `json:",omitempty"`
+}
+
+// TrialRebuild describes a cluster from "shoal cluster create --trial".
+type TrialRebuild struct {
+	// LeftOut has a sentence for each service that it cannot confine, and so does not run.
+	LeftOut []string `json:",omitempty"`
 }

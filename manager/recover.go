@@ -12,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/timeline"
+	"shoal/manager/controller/rehearsal"
 	"shoal/manager/controller/volume"
 	"shoal/manager/controller/volume/operation"
 	"shoal/manager/plan/migrate"
@@ -88,7 +89,7 @@ func Restore(r Replica, backup *state.View, first *state.Node, known Known, now 
 	if err := operation.CancelAll(draft, now); err != nil {
 		return 0, err
 	}
-	if err := draft.Add(volume.PlanRestore(draft.View(), now)); err != nil {
+	if err := draft.Add(append(volume.PlanRestore(draft.View(), now), rehearsal.PlanRestore(draft.View())...)); err != nil {
 		return 0, err
 	}
 	record := restoreRecord(backup, self, now)

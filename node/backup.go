@@ -102,6 +102,9 @@ func (n *Node) restore(ctx context.Context, backup *state.View, listen, advertis
 	n.change.Lock()
 	defer n.change.Unlock()
 	if m, _ := n.current(); m != nil {
+		if backup.IsTrialRebuild() {
+			return "", apierr.Precondition("a trial needs a host that is in no cluster: choose another")
+		}
 		return n.restoreHere(ctx, backup, api.NodeAddresses{ListenAddr: listen, AdvertiseAddr: advertise}, before)
 	}
 	e, err := n.enrollment(listen, advertise, "")

@@ -17,6 +17,7 @@ import (
 	"shoal/core/volumerpc"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
+	"shoal/manager"
 	"shoal/manager/controller/volume/operation"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
@@ -51,7 +52,10 @@ func (n *Node) handleRebuild(w http.ResponseWriter, r *http.Request) (used volum
 	if err != nil {
 		return used, err
 	}
-	down, err := n.checkOldCluster(r.Context(), backup)
+	var down []state.Change
+	if !in.Trial {
+		down, err = n.checkOldCluster(r.Context(), backup)
+	}
 	if err != nil {
 		return used, err
 	}
@@ -69,6 +73,12 @@ func (n *Node) handleRebuild(w http.ResponseWriter, r *http.Request) (used volum
 	}
 	before := func(ctx context.Context, now time.Time) error {
 		return n.startGeneration(ctx, repository, history, used, now)
+	}
+	if in.Trial {
+		before = nil
+		if err := manager.PlanTrial(r.Context(), draft, time.Now().UTC()); err != nil {
+			return used, err
+		}
 	}
 	_, err = n.restore(context.WithoutCancel(r.Context()), draft.View(), in.ListenAddr, in.AdvertiseAddr, before)
 	if err == nil {
@@ -129,6 +139,7 @@ func passwordOf(in volumespec.Rebuild) ([]byte, error) {
 
 func repositoryOf(in volumespec.Rebuild) (r volumerpc.Repository, err error) {
 	r.URL = in.URL
+	r.IsReadOnly = in.Trial
 	password, err := passwordOf(in)
 	if err != nil {
 		return r, apierr.Invalid("invalid PasswordBase64: expected base64")

@@ -88,7 +88,8 @@ func byServing(a, b *assignment.Endpoint) int {
 func clients(k assignment.Known, local []*assignment.Endpoint, zones map[string]*dns.Zone) map[netip.Addr]*dns.Client {
 	out := make(map[netip.Addr]*dns.Client, 2*len(local))
 	for _, e := range mergeAttachments(k, local) {
-		c := &dns.Client{NoForward: len(e.Mesh) == 0 && !k.Local[e.ID].HostPorts, CustomDNS: k.Local[e.ID].CustomDNS}
+		hasOtherWayOut := len(e.Mesh) > 0 && k.Services[e.ServiceID].CloneOf == "" || k.Local[e.ID].HostPorts
+		c := &dns.Client{NoForward: !hasOtherWayOut, CustomDNS: k.Local[e.ID].CustomDNS}
 		networks := make([]assignment.Network, 0, len(e.Networks))
 		for _, on := range e.Networks {
 			if network, ok := k.Networks[on.NetworkID]; ok {
@@ -221,7 +222,40 @@ func (m *members) zone(network assignment.Network) *dns.Zone {
 		nameAddrs(z.Reverse, s.service.Name+"."+network.Name, s.on.VIPs)
 	}
 	m.nameEndpoints(z, network, tasks)
+	m.addSourceNames(z, network)
 	return z
+}
+
+// addSourceNames gives the services of a clone the names that they have in its source too, which their settings may use.
+func (m *members) addSourceNames(z *dns.Zone, network assignment.Network) {
+	if !slices.ContainsFunc(m.services, func(s serviceOn) bool { return s.service.CloneOf != "" }) {
+		return
+	}
+	source := &members{endpoints: m.endpoints, tasks: m.tasks}
+	for _, s := range m.services {
+		if s.service.CloneOf == "" {
+			continue
+		}
+		original := *s.service
+		original.Name = original.CloneOf + strings.TrimPrefix(original.Name, original.Stack)
+		original.Stack = original.CloneOf
+		original.CloneOf = ""
+		source.services = append(source.services, serviceOn{&original, s.on})
+	}
+	other := source.zone(network)
+	z.Names = withMissing(z.Names, other.Names)
+	z.SRV = withMissing(z.SRV, other.SRV)
+	z.CNAME = withMissing(z.CNAME, other.CNAME)
+	z.Domains = slices.Concat(z.Domains, slices.DeleteFunc(other.Domains, func(domain string) bool { return slices.Contains(z.Domains, domain) }))
+}
+
+// withMissing returns own with the further keys of other, which it takes over.
+func withMissing[V any](own, other map[string]V) map[string]V {
+	if other == nil {
+		return own
+	}
+	maps.Copy(other, own)
+	return other
 }
 
 func nameAddrs(reverse map[netip.Addr]string, name string, addrs []netip.Addr) {

@@ -54,7 +54,7 @@ func sameNetwork(a, b assignment.Network) bool {
 }
 
 func sameService(a, b assignment.Service) bool {
-	return a.Name == b.Name && a.Stack == b.Stack && a.DNSRR == b.DNSRR && shared(a.Networks, b.Networks) && shared(a.Endpoints, b.Endpoints) &&
+	return a.Name == b.Name && a.Stack == b.Stack && a.CloneOf == b.CloneOf && a.DNSRR == b.DNSRR && shared(a.Networks, b.Networks) && shared(a.Endpoints, b.Endpoints) &&
 		shared(a.OtherEndpoints, b.OtherEndpoints) && shared(a.Hosts, b.Hosts)
 }
 

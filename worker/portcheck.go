@@ -88,7 +88,7 @@ func (w *Worker) routesOf(host string) (routes []ingressapi.Route) {
 	}
 	for _, s := range k.Services {
 		for _, r := range s.Routes {
-			if r.Host == host {
+			if r.Host == host && !r.Hidden {
 				routes = append(routes, r)
 			}
 		}

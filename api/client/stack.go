@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"net/http"
+	"net/url"
 
 	"shoal/api/stackspec"
 )
@@ -88,4 +89,24 @@ func (c *Client) StackInputs(ctx context.Context, name string) (stackspec.Stored
 // StackVariables returns the variables of a stack without their values.
 func (c *Client) StackVariables(ctx context.Context, name string) ([]stackspec.Variable, error) {
 	return get[[]stackspec.Variable](ctx, c, objectPath("stacks", name)+"/variables")
+}
+
+// CloneStack begins to make a stack a copy of r.Source, or only plans that if r.Plan is set.
+func (c *Client) CloneStack(ctx context.Context, name string, r stackspec.CloneRequest) (stackspec.Plan, error) {
+	return post[stackspec.Plan](ctx, c, objectPath("stacks", name)+"/clone", r)
+}
+
+// OpenClone lets the tasks of a clone connect to the outside. With isPlan, it only returns what would change.
+func (c *Client) OpenClone(ctx context.Context, name string, isPlan bool) (stackspec.OpenResult, error) {
+	return post[stackspec.OpenResult](ctx, c, objectPath("stacks", name)+"/open"+params{"plan": optional(isPlan)}.encode(), struct{}{})
+}
+
+// ListRehearsals returns those of a stack, newest first.
+func (c *Client) ListRehearsals(ctx context.Context, stack string) ([]stackspec.Rehearsal, error) {
+	return get[[]stackspec.Rehearsal](ctx, c, objectPath("stacks", stack)+"/rehearsals")
+}
+
+// CancelRehearsal ends a rehearsal without its deploy.
+func (c *Client) CancelRehearsal(ctx context.Context, stack, id string) error {
+	return c.call(ctx, http.MethodDelete, objectPath("stacks", stack)+"/rehearsals/"+url.PathEscape(id), nil, nil, nil)
 }

@@ -9,15 +9,20 @@ import (
 	"shoal/api/gitspec"
 	"shoal/api/imagespec"
 	"shoal/api/quotaspec"
+	"shoal/api/stackspec"
 )
 
 func teamRequests(ctx context.Context, c *client.Client) map[string]error {
 	return map[string]error{
-		"POST /shoal/v1/stacks/shop/stop":  errOf(c.StopStack(ctx, "shop")),
-		"POST /shoal/v1/stacks/shop/start": errOf(c.StartStack(ctx, "shop")),
-		"GET /shoal/v1/quotas":             errOf(c.ListQuotas(ctx)),
-		"POST /shoal/v1/quotas":            errOf(c.PutQuota(ctx, quotaspec.Spec{})),
-		"DELETE /shoal/v1/quotas/shop":     c.RemoveQuota(ctx, "shop"),
+		"POST /shoal/v1/stacks/shop/stop":           errOf(c.StopStack(ctx, "shop")),
+		"POST /shoal/v1/stacks/test/clone":          errOf(c.CloneStack(ctx, "test", stackspec.CloneRequest{})),
+		"POST /shoal/v1/stacks/test/open?plan=true": errOf(c.OpenClone(ctx, "test", true)),
+		"GET /shoal/v1/stacks/shop/rehearsals":      errOf(c.ListRehearsals(ctx, "shop")),
+		"DELETE /shoal/v1/stacks/shop/rehearsals/a": c.CancelRehearsal(ctx, "shop", "a"),
+		"POST /shoal/v1/stacks/shop/start":          errOf(c.StartStack(ctx, "shop")),
+		"GET /shoal/v1/quotas":                      errOf(c.ListQuotas(ctx)),
+		"POST /shoal/v1/quotas":                     errOf(c.PutQuota(ctx, quotaspec.Spec{})),
+		"DELETE /shoal/v1/quotas/shop":              c.RemoveQuota(ctx, "shop"),
 
 		"GET /shoal/v1/login":                        errOf(c.LoginOptions(ctx)),
 		"POST /shoal/v1/login/start":                 errOf(c.StartLogin(ctx, access.LoginStart{})),

@@ -118,6 +118,8 @@ type Deploy struct {
 	Orphans []string `json:",omitempty"`
 	// BaseUpdate means that an automatic update of a base image has started it.
 	BaseUpdate bool `json:",omitempty"`
+	// Rehearsal is the ID of the one that precedes the revision.
+	Rehearsal string `json:",omitempty" level:"6"`
 }
 
 // Failure is why nothing was deployed.

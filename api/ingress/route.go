@@ -101,6 +101,13 @@ type Route struct {
 	Preview bool `json:",omitempty"`
 	// Optional leaves the route out, with a warning, if the cluster cannot accept it. Routes from other formats have it.
 	Optional bool `json:",omitempty"`
+	// Hidden keeps all routes of the service from the proxies. Only the cluster's own checks request them. Clones have such routes.
+	Hidden bool `json:",omitempty" level:"6"`
+}
+
+// AreServed reports whether the proxies get the routes of a service.
+func AreServed(routes []Route) bool {
+	return len(routes) > 0 && !slices.ContainsFunc(routes, func(r Route) bool { return r.Hidden })
 }
 
 // Header is an HTTP header with a canonical name.
@@ -130,7 +137,7 @@ const (
 )
 
 // Managed reports whether the cluster obtains the route's certificate.
-func (r Route) Managed() bool { return r.TLS != TLSOff && r.TLSSecret == "" }
+func (r Route) Managed() bool { return r.TLS != TLSOff && r.TLSSecret == "" && !r.Hidden }
 
 // NeedsDNSChallenge reports whether the route's certificate is ordered with DNS-01.
 func (r Route) NeedsDNSChallenge() bool {

@@ -160,6 +160,12 @@ func operations() map[string]operation {
 		"POST /stacks/{name}/abort":    {id: "StackAbort", summary: "Abort the updates of a stack", out: stackspec.Stack{}},
 		"POST /stacks/{name}/stop":     {id: "StackStop", summary: "Stop the tasks and schedules of a stack", out: stackspec.Stack{}},
 		"POST /stacks/{name}/start":    {id: "StackStart", summary: "Start a stopped stack", out: stackspec.Stack{}},
+		"POST /stacks/{name}/clone":    {id: "StackClone", summary: "Make a stack a confined copy of another, with its data", in: stackspec.CloneRequest{}, out: stackspec.Plan{}},
+		"POST /stacks/{name}/open": {id: "StackOpen", summary: "Open the outbound network of a clone", out: stackspec.OpenResult{}, params: params{
+			query("plan", openapi3.NewBoolSchema(), "Only return what would change."),
+		}},
+		"GET /stacks/{name}/rehearsals":         {id: "RehearsalList", summary: "List the rehearsals of a stack, newest first", out: []stackspec.Rehearsal{}},
+		"DELETE /stacks/{name}/rehearsals/{id}": {id: "RehearsalCancel", summary: "End a rehearsal without its deploy"},
 		"POST /stacks/{name}/promote": {id: "StackPromote", summary: "Promote the updates of a stack", out: stackspec.Stack{}, params: params{
 			query("full", openapi3.NewBoolSchema(), "Skip all remaining steps of a canary."),
 		}},

@@ -121,6 +121,10 @@ func serviceRoutes() []Route {
 		{"POST /shoal/v1/stacks/{name}/abort", Leader, Update, Stacks, deployers()},
 		{"POST /shoal/v1/stacks/{name}/stop", Leader, Update, Stacks, deployers()},
 		{"POST /shoal/v1/stacks/{name}/start", Leader, Update, Stacks, deployers()},
+		{"POST /shoal/v1/stacks/{name}/clone", Leader, Update, Stacks, deployers()},
+		{"POST /shoal/v1/stacks/{name}/open", Leader, Update, Stacks, deployers()},
+		{"GET /shoal/v1/stacks/{name}/rehearsals", Leader, Get, Stacks, readers()},
+		{"DELETE /shoal/v1/stacks/{name}/rehearsals/{id}", Leader, Update, Stacks, deployers()},
 	}
 }
 

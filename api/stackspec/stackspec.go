@@ -6,6 +6,7 @@
 package stackspec
 
 import (
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/network"
@@ -63,7 +64,14 @@ type Spec struct {
 	// GeneratedSecrets names the Secrets that have no Data, because the managers create their value once.
 	// It does not roll back, and outlives the stack. In a revision, such secrets have GeneratedLabel instead.
 	GeneratedSecrets []string `json:",omitempty"`
+	// CloneJobs run only in clones. A deploy may also list them among Services. They have ProfileLabel.
+	CloneJobs []Service `json:",omitempty" level:"6"`
+	// Rehearse has the deploys that can convert data rehearsed first.
+	Rehearse bool `json:",omitempty" level:"6"`
 }
+
+// AllServices returns Services and CloneJobs.
+func (s Spec) AllServices() []Service { return slices.Concat(s.Services, s.CloneJobs) }
 
 // Service is one service of a stack.
 type Service = api.ServiceSpec
@@ -112,6 +120,10 @@ type Deploy struct {
 	// BaseRevision is the stack's revision when the client began, or 0 if it had none. The deploy is
 	// refused if it would undo a later one. nil: it is not checked.
 	BaseRevision *uint64 `json:",omitempty"`
+	// Rehearse has the deploy tested on a clone first; with Plan, it is only tested. nil: Spec.Rehearse decides.
+	Rehearse *bool `json:",omitempty"`
+	// AllowIncompatible passes a rehearsal although the old version fails on the migrated data.
+	AllowIncompatible bool `json:",omitempty"`
 }
 
 // ProjectPath is a directory of the project in which a service keeps data, and that the files write as a relative path.
@@ -149,6 +161,10 @@ type Plan struct {
 	SkippedJobs []string `json:",omitempty"`
 	// Snapshots describe those that a rollback with data restores.
 	Snapshots []string `json:",omitempty"`
+	// LeftOut says what a clone lacks of its spec.
+	LeftOut []string `json:",omitempty"`
+	// Rehearsal is the ID of the one that has started in place of the deploy.
+	Rehearsal string `json:",omitempty"`
 }
 
 // Action is what becomes of one object.
@@ -180,6 +196,7 @@ const (
 	RollingBack Phase = "rolling back"
 	RolledBack  Phase = "rolled back"
 	Removing    Phase = "removing"
+	Cloning     Phase = "cloning" // its services start once its data has been copied
 	// Stopping and Stopped replace the phase of the last deploy until the stack is started.
 	Stopping Phase = "stopping"
 	Stopped  Phase = "stopped"
@@ -211,6 +228,8 @@ type Stack struct {
 	GeneratedSecrets []string `json:",omitempty"`
 	// Removal is set in the phase Removing, except by a leader of 1.2.0.
 	Removal RemovalState `json:",omitempty"`
+	// Clone is set if the stack is one.
+	Clone *Clone `json:",omitempty"`
 }
 
 // RemovalState says whether the removal of a stack can finish without another change.

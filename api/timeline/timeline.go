@@ -25,22 +25,23 @@ type Kind string
 
 // The kinds. Clients must accept others.
 const (
-	Deploy   Kind = "deploy"   // a revision of a stack
-	Rollback Kind = "rollback" // of a stack or a service, also an automatic one
-	Scale    Kind = "scale"    // by a user or the autoscaler
-	Change   Kind = "change"   // any other change by a user
-	Kill     Kind = "kill"     // for lack of memory, by a health check or by a user
-	Failure  Kind = "failure"  // of a container or a deploy
-	Job      Kind = "job"      // a run that failed or that a user started
-	Backup   Kind = "backup"   // also one that failed, and a failed verification
-	Volume   Kind = "volume"   // a restore, a move or a failover
-	Problem  Kind = "problem"  // the only kind that can be ongoing
-	Access   Kind = "access"   // exec, attach, cp and port-forward; only for admins
+	Deploy    Kind = "deploy"    // a revision of a stack
+	Rehearsal Kind = "rehearsal" // the test of a deploy on a clone
+	Rollback  Kind = "rollback"  // of a stack or a service, also an automatic one
+	Scale     Kind = "scale"     // by a user or the autoscaler
+	Change    Kind = "change"    // any other change by a user
+	Kill      Kind = "kill"      // for lack of memory, by a health check or by a user
+	Failure   Kind = "failure"   // of a container or a deploy
+	Job       Kind = "job"       // a run that failed or that a user started
+	Backup    Kind = "backup"    // also one that failed, and a failed verification
+	Volume    Kind = "volume"    // a restore, a move or a failover
+	Problem   Kind = "problem"   // the only kind that can be ongoing
+	Access    Kind = "access"    // exec, attach, cp and port-forward; only for admins
 )
 
 // Kinds returns all kinds.
 func Kinds() []Kind {
-	return []Kind{Deploy, Rollback, Scale, Change, Kill, Failure, Job, Backup, Volume, Problem, Access}
+	return []Kind{Deploy, Rehearsal, Rollback, Scale, Change, Kill, Failure, Job, Backup, Volume, Problem, Access}
 }
 
 // Severity says how bad an entry is. A problem has its own.
@@ -72,7 +73,7 @@ type Entry struct {
 	Commit stackspec.Commit `json:",omitzero"`
 	// Text is a sentence without a final period. It includes the author and the commit.
 	Text string
-	// Details are what a revision changes, or the cause of a problem.
+	// Details are what a revision changes, the cause of a problem, or the steps of a rehearsal and the last output of its failure.
 	Details []string `json:",omitempty"`
 }
 

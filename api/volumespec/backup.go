@@ -157,6 +157,8 @@ type Rebuild struct {
 	Cluster       string `json:",omitempty"` // ID of the cluster; unset, the one that Key belongs to
 	ListenAddr    string `json:",omitempty"`
 	AdvertiseAddr string `json:",omitempty"`
+	// Trial creates a separate cluster that only reads the repository, and whose tasks cannot reach the outside.
+	Trial bool `json:",omitempty"`
 	// PasswordBase64 is the content of the password's file, in any encoding. It takes precedence over Password.
 	PasswordBase64 string `json:",omitempty"`
 }

@@ -109,9 +109,11 @@ type Pool struct {
 // Service is a service that endpoints of this node, or clients of its
 // published ports, may ask for.
 type Service struct {
-	ID       string           `json:"id"`
-	Name     string           `json:"name"`
-	Stack    string           `json:"stack,omitempty"` // com.docker.stack.namespace
+	ID    string `json:"id"`
+	Name  string `json:"name"`
+	Stack string `json:"stack,omitempty"` // com.docker.stack.namespace
+	// CloneOf is the source of its stack, if that is a clone. The service also has the names that it has there.
+	CloneOf  string           `json:"cloneOf,omitempty"`
 	DNSRR    bool             `json:"dnsrr,omitempty"` // its name means its tasks, not a VIP
 	Networks []ServiceNetwork `json:"networks,omitempty"`
 	Ports    []Port           `json:"ports,omitempty"` // published on all nodes

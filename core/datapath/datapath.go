@@ -55,6 +55,13 @@ func HostData(m mount.Mount) string {
 	return source
 }
 
+// MayHaveSocket reports whether a path could reach a daemon of the host, which a read-only mount does not prevent.
+func MayHaveSocket(source string) bool {
+	source = path.Clean(source)
+	isRuntimeDir := Within(source, "/run") || Within(source, "/var/run") || source == "/var" || source == "/"
+	return !Within(source, stackspec.ShippedSource) && (isRuntimeDir || path.Ext(source) == ".sock")
+}
+
 func propagates(o *mount.BindOptions) bool {
 	return o != nil && o.Propagation != "" && o.Propagation != mount.PropagationPrivate && o.Propagation != mount.PropagationRPrivate
 }

@@ -2043,6 +2043,8 @@ components:
           type: array
         Outcome:
           type: string
+        Rehearsal:
+          type: string
         Revision:
           format: int64
           type: integer
@@ -2543,6 +2545,8 @@ components:
             $ref: '#/components/schemas/ingress.Header'
           nullable: true
           type: array
+        Hidden:
+          type: boolean
         Host:
           type: string
         IgnoreCase:
@@ -2701,6 +2705,8 @@ components:
             $ref: '#/components/schemas/ingress.Header'
           nullable: true
           type: array
+        Hidden:
+          type: boolean
         Host:
           type: string
         IgnoreCase:
@@ -4334,6 +4340,65 @@ components:
         Reason:
           type: string
       type: object
+    stackspec.Clone:
+      properties:
+        Bytes:
+          format: int64
+          type: integer
+        DataAt:
+          format: date-time
+          type: string
+        Hosts:
+          items:
+            $ref: '#/components/schemas/stackspec.CloneHost'
+          nullable: true
+          type: array
+        Message:
+          type: string
+        Operation:
+          type: string
+        Outbound:
+          type: boolean
+        OwnVariables:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Phase:
+          type: string
+        Source:
+          type: string
+        Temporary:
+          type: boolean
+        Volumes:
+          format: int64
+          type: integer
+      type: object
+    stackspec.CloneHost:
+      properties:
+        From:
+          type: string
+        To:
+          type: string
+      type: object
+    stackspec.CloneRequest:
+      properties:
+        Backup:
+          type: string
+        Deploy:
+          $ref: '#/components/schemas/stackspec.Deploy'
+        Hosts:
+          items:
+            $ref: '#/components/schemas/stackspec.CloneHost'
+          nullable: true
+          type: array
+        Login:
+          type: string
+        Plan:
+          type: boolean
+        Source:
+          type: string
+      type: object
     stackspec.Commit:
       properties:
         Hash:
@@ -4345,6 +4410,8 @@ components:
       type: object
     stackspec.Deploy:
       properties:
+        AllowIncompatible:
+          type: boolean
         AllowSecondWriter:
           type: boolean
         Atomic:
@@ -4370,6 +4437,8 @@ components:
           nullable: true
           type: array
         Prune:
+          type: boolean
+        Rehearse:
           type: boolean
         RerunJobs:
           type: boolean
@@ -4543,6 +4612,21 @@ components:
         User:
           type: string
       type: object
+    stackspec.OpenResult:
+      properties:
+        Plan:
+          $ref: '#/components/schemas/stackspec.Plan'
+        Secrets:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Variables:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
     stackspec.Plan:
       properties:
         Actions:
@@ -4557,6 +4641,13 @@ components:
             type: string
           nullable: true
           type: array
+        LeftOut:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Rehearsal:
+          type: string
         Revision:
           format: int64
           type: integer
@@ -4623,6 +4714,45 @@ components:
         Source:
           type: string
       type: object
+    stackspec.Rehearsal:
+      properties:
+        Activity:
+          type: string
+        Author:
+          type: string
+        Clone:
+          type: string
+        Commit:
+          $ref: '#/components/schemas/stackspec.Commit'
+        EndedAt:
+          format: date-time
+          type: string
+        ID:
+          type: string
+        Logs:
+          $ref: '#/components/schemas/stackspec.TaskLogs'
+        Message:
+          type: string
+        Outage:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Result:
+          type: string
+        Revision:
+          format: int64
+          type: integer
+        Stack:
+          type: string
+        StartedAt:
+          format: date-time
+          type: string
+        Steps:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
     stackspec.Revision:
       properties:
         Author:
@@ -4663,6 +4793,11 @@ components:
             $ref: '#/components/schemas/volumespec.Claim'
           nullable: true
           type: array
+        CloneJobs:
+          items:
+            $ref: '#/components/schemas/api.ServiceSpec'
+          nullable: true
+          type: array
         Configs:
           items:
             $ref: '#/components/schemas/swarm.ConfigSpec'
@@ -4685,6 +4820,8 @@ components:
           type: array
         Quota:
           $ref: '#/components/schemas/quotaspec.Amounts'
+        Rehearse:
+          type: boolean
         Secrets:
           items:
             $ref: '#/components/schemas/swarm.SecretSpec'
@@ -4705,6 +4842,8 @@ components:
             type: string
           nullable: true
           type: array
+        Clone:
+          $ref: '#/components/schemas/stackspec.Clone'
         Commit:
           $ref: '#/components/schemas/stackspec.Commit'
         Configs:
@@ -6567,6 +6706,8 @@ components:
           type: string
         PasswordBase64:
           type: string
+        Trial:
+          type: boolean
         URL:
           type: string
       type: object
@@ -10638,6 +10779,41 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/stacks/{name}/clone:
+    post:
+      operationId: StackClone
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/stackspec.CloneRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/stackspec.Plan'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Make a stack a confined copy of another, with its data
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
   /shoal/v1/stacks/{name}/inputs:
     get:
       operationId: StackInputs
@@ -10698,6 +10874,40 @@ paths:
         - deployer
         - viewer
       x-verb: get
+  /shoal/v1/stacks/{name}/open:
+    post:
+      operationId: StackOpen
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: Only return what would change.
+          in: query
+          name: plan
+          schema:
+            type: boolean
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/stackspec.OpenResult'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Open the outbound network of a clone
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
   /shoal/v1/stacks/{name}/promote:
     post:
       operationId: StackPromote
@@ -10763,6 +10973,68 @@ paths:
         - engine-user
         - deployer
       x-verb: get
+  /shoal/v1/stacks/{name}/rehearsals:
+    get:
+      operationId: RehearsalList
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/stackspec.Rehearsal'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the rehearsals of a stack, newest first
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: get
+  /shoal/v1/stacks/{name}/rehearsals/{id}:
+    delete:
+      operationId: RehearsalCancel
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: End a rehearsal without its deploy
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
   /shoal/v1/stacks/{name}/revisions:
     get:
       operationId: StackRevisions

@@ -28,6 +28,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/api/timeline"
 	"shoal/manager/controller"
+	"shoal/manager/controller/clone"
 	"shoal/manager/controller/gitsource"
 	"shoal/manager/controller/login"
 	"shoal/manager/controller/volume/operation"
@@ -52,6 +53,8 @@ type Config struct {
 	// Linearizable returns a view that holds every write acknowledged before
 	// the call. Store.View, if nil.
 	Linearizable func(context.Context) (*state.View, error)
+	// Usage returns the measurements of a node. If nil, a clone is not checked for memory.
+	Usage clone.UsageFunc
 	// Peers returns the members of the consensus; nil: none are known.
 	Peers func() []query.Peer
 	// AwaitPeers waits until a new leader knows which of them are reachable. Optional.

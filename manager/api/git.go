@@ -120,7 +120,7 @@ func (a *API) reportOnGitSource(w http.ResponseWriter, r *http.Request, report g
 }
 
 // withAcceptance adds to the changes of a deploy what the Git source of its stack records of it.
-func withAcceptance(v *state.View, r *http.Request, changes []state.Change, revision uint64) ([]state.Change, error) {
-	accepted, err := gitsource.PlanAcceptance(v, r.PathValue("name"), authz.CallerOf(r.Context()).Credential, revision, sentStack(r.Context()).Services)
+func withAcceptance(v *state.View, r *http.Request, changes []state.Change, result gitspec.Deploy) ([]state.Change, error) {
+	accepted, err := gitsource.PlanAcceptance(v, r.PathValue("name"), authz.CallerOf(r.Context()).Credential, result, sentStack(r.Context()).Services)
 	return append(changes, accepted...), err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/api/appspec"
+	"shoal/api/gitspec"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
@@ -129,7 +130,7 @@ func (a *API) writeRelease(w http.ResponseWriter, r *http.Request, body []byte, 
 		}
 		changes := p.Changes()
 		if !o.Plan {
-			changes, err = withAcceptance(v, r, changes, result.Operation.Revision)
+			changes, err = withAcceptance(v, r, changes, gitspec.Deploy{Revision: result.Operation.Revision})
 		}
 		if err != nil {
 			return nil, outcome{}, err

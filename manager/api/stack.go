@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/api/gitspec"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
@@ -38,6 +39,7 @@ func (a *API) addStackRoutes(add func(method, pattern string, h handler)) {
 	add("POST", "/shoal/v1/stacks/{name}/abort", a.steerStack(control.PlanStackAbort))
 	add("POST", "/shoal/v1/stacks/{name}/stop", a.steerStack(planStackStop))
 	add("POST", "/shoal/v1/stacks/{name}/start", a.steerStack(control.PlanStackStart))
+	a.addCloneRoutes(add)
 }
 
 func (a *API) listStacks(w http.ResponseWriter, _ *http.Request, v *state.View) error {
@@ -91,7 +93,7 @@ func (a *API) removeStack(w http.ResponseWriter, r *http.Request) error {
 }
 
 func planStackStop(v *state.View, name string, now time.Time) ([]state.Change, error) {
-	if err := release.CheckIdle(v, name); err != nil {
+	if err := cmp.Or(release.CheckIdle(v, name), query.CheckCloned(v, name)); err != nil {
 		return nil, err
 	}
 	return control.PlanStackStop(v, name, now)
@@ -135,7 +137,8 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 	}
 	a.refreshStackVolumes(r.Context(), &d.Spec)
 	hosts := a.hostNetworksFor(r.Context(), name, &d.Spec)
-	return a.writeStack(w, r, body, d.Plan, d.Message, func(v *state.View) (*deploy.StackPlan, error) {
+	isOnlyPlanned := d.Plan && !query.Deref(d.Rehearse)
+	return a.writeStack(w, r, body, isOnlyPlanned, d.Message, func(v *state.View) (*deploy.StackPlan, error) {
 		request := d
 		request.Commit = commitOf(v, r, d.Commit)
 		request.Inputs = inputsToStore(v, r, name, &d)
@@ -145,7 +148,7 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 			return nil, err
 		}
 		if err := checkReadable(v, r, p.ReadFrom); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("a generated secret would take over the value of %w", err)
 		}
 		if d.FromStoredFiles {
 			if err := checkRightsOfFiles(v, name, p.Changes); err != nil {
@@ -154,11 +157,14 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 		}
 		warnings, err := gitsource.CheckAdoption(v, name, authz.CallerOf(r.Context()).Credential, d.Spec, p.Out.Actions)
 		p.Out.Warnings = append(p.Out.Warnings, warnings...)
-		return p, err
+		if err != nil || isOnlyPlanned {
+			return p, err
+		}
+		return p, a.withRehearsal(v, r, &request, p)
 	})
 }
 
-// checkReadable refuses to copy the secrets of services in which the caller could not run a command.
+// checkReadable refuses services in which the caller could not run a command.
 func checkReadable(v *state.View, r *http.Request, services []*state.Service) error {
 	rights := authz.CallerOf(r.Context()).Rights
 	if rights == nil {
@@ -166,7 +172,7 @@ func checkReadable(v *state.View, r *http.Request, services []*state.Service) er
 	}
 	for _, s := range services {
 		if err := rbac.CheckExec(v.Whole(), *rights, &state.Task{ServiceID: s.ID, Revision: s.Revision}); err != nil {
-			return fmt.Errorf("a generated secret would take over the value that service %s has now: %w", s.Spec.Name, err)
+			return fmt.Errorf("service %s: %w", s.Spec.Name, err)
 		}
 	}
 	return nil
@@ -238,7 +244,7 @@ func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, on
 		return writeJSON(w, &p.Out)
 	}
 	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
-		if err := release.CheckIdle(v, r.PathValue("name")); err != nil {
+		if err := cmp.Or(release.CheckIdle(v, r.PathValue("name")), query.CheckCloned(v, r.PathValue("name"))); err != nil {
 			return nil, outcome{}, err
 		}
 		p, err := plan(v)
@@ -252,7 +258,7 @@ func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, on
 		if p.Out.Changed && !p.FromStoredFiles { // a source uses the stored variables
 			p.Out.Warnings = append(p.Out.Warnings, gitsource.StackWarnings(v, r.PathValue("name"), authz.CallerOf(r.Context()).Credential)...)
 		}
-		changes, err := withAcceptance(v, r, p.Changes, p.Out.Revision)
+		changes, err := withAcceptance(v, r, p.Changes, gitspec.Deploy{Revision: p.Out.Revision, Rehearsal: p.Out.Rehearsal})
 		if err != nil {
 			return nil, outcome{}, err
 		}

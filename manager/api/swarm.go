@@ -27,6 +27,7 @@ func (a *API) inspectSwarm(w http.ResponseWriter, _ *http.Request, v *state.View
 		extended.AccessSuspended = new(c.SuspendsAccess())
 		extended.RestoredAt = c.RestoredAt
 		extended.Rebuilding = c.Rebuilding
+		extended.TrialRebuild = c.TrialRebuild
 	}
 	if pool := allocator.MeshPool(c); pool != allocator.DefaultMeshPool() {
 		extended.MeshPool = pool

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -16,6 +17,7 @@ import (
 	"shoal/manager/controller"
 	"shoal/manager/controller/autoscaler"
 	"shoal/manager/controller/certificate"
+	"shoal/manager/controller/clone"
 	"shoal/manager/controller/encryption"
 	"shoal/manager/controller/gitsource"
 	"shoal/manager/controller/imageupdate"
@@ -25,6 +27,7 @@ import (
 	"shoal/manager/controller/problem"
 	"shoal/manager/controller/promoter"
 	"shoal/manager/controller/referent"
+	"shoal/manager/controller/rehearsal"
 	"shoal/manager/controller/release"
 	"shoal/manager/controller/stack"
 	"shoal/manager/controller/volume"
@@ -36,6 +39,7 @@ import (
 	"shoal/manager/task/orchestrator"
 	"shoal/manager/task/reaper"
 	"shoal/manager/task/scheduler"
+	"shoal/raftstore/state"
 )
 
 // Config is the store, and how the controllers reach the nodes.
@@ -81,8 +85,12 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 	if err := errors.Join(errRunner, errTasks, errAddresses, errPlacement, errGarbage, errJobs, errScaler, errVolumes); err != nil {
 		return nil, err
 	}
+	var operations *operation.Controller
+	cloneDependencies := func(v *state.View, op *state.VolumeOperation, parent *state.Service) ([]state.Change, error) {
+		return clone.PlanDrill(v, op, parent, operations.Planner, time.Now())
+	}
 	operations, err := operation.New(operation.Config{
-		Store: store, Agent: c.Agent, Used: volumes.Used, Tail: c.Tail, Peers: handlers.Peers, Log: log, Registerer: metrics,
+		Store: store, Agent: c.Agent, Used: volumes.Used, Tail: c.Tail, Peers: handlers.Peers, CloneDependencies: cloneDependencies, Log: log, Registerer: metrics,
 	})
 	if err != nil {
 		return nil, err
@@ -92,6 +100,8 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 		return nil, err
 	}
 	releases := release.New(release.Config{Store: store, Volumes: operations.Planner, Tail: c.Tail, Log: log})
+	rehearsals := rehearsal.Controller{Store: store, Volumes: operations.Planner, Usage: c.Usage, CheckRoutes: routeChecks(handlers.Nodes), Tail: c.Tail, Log: log}
+	handlers.Usage = c.Usage
 	leases := &oneoff.Leases{Store: store}
 	handlers.RenewOneOff = leases.Renew
 	handlers.GitContacts = &gitsource.Contacts{}
@@ -110,6 +120,8 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 		"cron":           jobs.Run,
 		"stacks":         c.withHostNetworks(stacks.Run),
 		"releases":       c.withHostNetworks(releases.Run),
+		"clones":         c.withHostNetworks(clone.Controller{Store: store, Volumes: operations.Planner}.Run),
+		"rehearsals":     c.withHostNetworks(rehearsals.Run),
 		"hook-logs":      releases.CollectLogs,
 		"volumes":        volumes.Reconcile,
 		"volume-nodes":   volumes.Run,
@@ -131,6 +143,11 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 	handlers.Autoscaling, handlers.FailureLogs, handlers.Failures = scaler.Observed, stacks.FailureLogs, l.failures
 	handlers.HostNetworks, handlers.Log, handlers.Registerer = c.HostNetworks, log, metrics
 	errHistory := l.addHistory(c, &handlers)
+	for _, name := range []string{"autoscaler", "certificates", "failover", "git-sources", "image-updates", "notifications"} {
+		if run := l.Controllers[name]; run != nil {
+			l.Controllers[name] = c.exceptInTrial(run)
+		}
+	}
 	l.API, err = api.New(handlers)
 	return l, errors.Join(errHistory, err)
 }
@@ -149,5 +166,16 @@ func (c Config) withHostNetworks(run controller.Controller) controller.Controlle
 	return func(ctx context.Context) error {
 		c.Store.View().NoteHostNetworks(c.HostNetworks(ctx))
 		return run(ctx)
+	}
+}
+
+// exceptInTrial keeps a controller that acts on the outside, such as by fencing a host, from running in a trial rebuild.
+func (c Config) exceptInTrial(run controller.Controller) controller.Controller {
+	return func(ctx context.Context) error {
+		if !c.Store.View().IsTrialRebuild() {
+			return run(ctx)
+		}
+		<-ctx.Done()
+		return ctx.Err()
 	}
 }

@@ -3,6 +3,7 @@ package tasksocket
 import (
 	"bytes"
 	"encoding/json"
+	"io"
 	"net/http"
 
 	"github.com/docker/docker/api/types/events"
@@ -16,26 +17,43 @@ import (
 // redacted removes the sensitive values from the responses of next, which have the type T. It works on
 // responses, because they also come from engines and from leaders of an earlier version.
 func redacted[T any](next http.Handler) http.Handler {
+	return withResponse(next, func(w http.ResponseWriter, body []byte) error {
+		var object T
+		if err := json.Unmarshal(body, &object); err != nil {
+			return err
+		}
+		wire.WriteJSON(w, sensitive.HideExceptLabels(object))
+		return nil
+	})
+}
+
+// withResponse has write respond in place of next, from the body of its successful response.
+func withResponse(next http.Handler, write func(w http.ResponseWriter, body []byte) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		held := &heldResponse{ResponseWriter: w}
 		next.ServeHTTP(held, asPlainJSON(r))
 		if held.isError {
 			return
 		}
-		var object T
-		if err := json.Unmarshal(held.body.Bytes(), &object); err != nil {
+		if err := write(w, held.body.Bytes()); err != nil {
 			httperr.Write(w, apierr.Unavailable("read the response to %s: %v", r.URL.Path, err))
-			return
 		}
-		wire.WriteJSON(w, sensitive.HideExceptLabels(object))
 	})
 }
 
 // redactedEvents is redacted for the stream of events.
 func redactedEvents(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		next.ServeHTTP(&eventResponse{ResponseWriter: w}, asPlainJSON(r))
+		next.ServeHTTP(&eventResponse{ResponseWriter: w, write: writeRedacted}, asPlainJSON(r))
 	})
+}
+
+func writeRedacted(w io.Writer, line []byte) error {
+	var event events.Message
+	if err := json.Unmarshal(line, &event); err != nil {
+		return err
+	}
+	return json.NewEncoder(w).Encode(sensitive.HideExceptLabels(event))
 }
 
 func asPlainJSON(r *http.Request) *http.Request {
@@ -69,9 +87,10 @@ func (h *heldResponse) Write(p []byte) (int, error) {
 	return h.body.Write(p)
 }
 
-// eventResponse redacts each event as soon as its line is complete.
+// eventResponse passes each event to write as soon as its line is complete.
 type eventResponse struct {
 	http.ResponseWriter
+	write   func(w io.Writer, line []byte) error
 	partial []byte
 	isError bool
 }
@@ -93,11 +112,7 @@ func (e *eventResponse) Write(p []byte) (int, error) {
 			return len(p), nil
 		}
 		e.partial = rest
-		var event events.Message
-		if err := json.Unmarshal(line, &event); err != nil {
-			return 0, err
-		}
-		if err := json.NewEncoder(e.ResponseWriter).Encode(sensitive.HideExceptLabels(event)); err != nil {
+		if err := e.write(e.ResponseWriter, line); err != nil {
 			return 0, err
 		}
 	}

@@ -229,8 +229,8 @@ func (s *Server) start(helper net.Conn, files []*os.File) *sockets {
 	supervising, stopSupervisor := context.WithCancel(context.Background())
 	open := &sockets{files: files, permitted: map[string]bool{}, stopServers: stopServers, stopSupervisor: stopSupervisor}
 	handlers := map[string]http.Handler{
-		clusterSocket:  withoutSecrets(withLocalEvents(s.cfg.API)),
-		readOnlySocket: readOnly(withLocalEvents(s.cfg.API)),
+		clusterSocket:  withoutSecrets(withoutClones(withLocalEvents(s.cfg.API))),
+		readOnlySocket: readOnly(withoutClones(withLocalEvents(s.cfg.API))),
 		daemonSocket:   s.cfg.API,
 	}
 	for i, name := range socketNames() {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/ingress"
 )
 
@@ -78,6 +79,8 @@ type Cluster struct {
 	// Rebuilding is set from a restore out of a repository until the lost volumes are restored.
 	// Meanwhile no backup schedule runs, and no lost volume is replaced by an empty one.
 	Rebuilding bool `json:",omitempty"`
+	// TrialRebuild is set in a cluster that tests the backups of another, which lives on. It has no effect on the outside.
+	TrialRebuild *api.TrialRebuild `json:",omitempty" level:"6"`
 	// ConfirmedEpoch is the last Era in which an admin has reviewed the credentials, or SuspendedEpoch.
 	ConfirmedEpoch uint64 `json:",omitempty"`
 	// RestoredAt is when the state was last restored from a backup. Objects that were created earlier come from that.
@@ -161,4 +164,10 @@ func (c *Cluster) Readable(level int) error {
 		return nil
 	}
 	return TooOld(c.CurrentLevel(), level, c.FeatureVersion)
+}
+
+// IsTrialRebuild reports whether the cluster has TrialRebuild.
+func (v *View) IsTrialRebuild() bool {
+	c := v.Cluster()
+	return c != nil && c.TrialRebuild != nil
 }

@@ -42,7 +42,7 @@ func (v *View) Quotas() iter.Seq[*Quota] { return tablePrefix(v.tables.quotas, "
 func (v *View) DefaultsFor(current *Revision, spec *swarm.ServiceSpec, run *runspec.Spec) quotaspec.Defaults {
 	var defaults quotaspec.Defaults
 	for q := range v.Quotas() {
-		if q.Spec.Covers(spec.Labels[stackspec.Label]) {
+		if q.Spec.Covers(v.QuotaStack(spec.Labels[stackspec.Label])) {
 			defaults = defaults.Smaller(q.Spec.Defaults)
 		}
 	}

@@ -61,6 +61,9 @@ type tables struct {
 	problems           *table[*Problem]
 	endedProblems      *table[*EndedProblem]
 
+	clones     *table[*Clone]
+	rehearsals *table[*Rehearsal]
+
 	released     releasedVIPs
 	hostNetworks *hostNetworks
 }
@@ -120,4 +123,6 @@ var kinds = []*kindInfo{
 	register(keptInputsKind(), func(t *tables) **table[*KeptInputs] { return &t.keptInputs }),
 	register(builtImageKind(), func(t *tables) **table[*BuiltImage] { return &t.builtImages }),
 	register(loadedImageKind(), func(t *tables) **table[*LoadedImage] { return &t.loadedImages }),
+	register(cloneKind(), func(t *tables) **table[*Clone] { return &t.clones }),
+	register(rehearsalKind(), func(t *tables) **table[*Rehearsal] { return &t.rehearsals }),
 }

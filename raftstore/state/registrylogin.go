@@ -45,6 +45,9 @@ func (v *View) RegistryLogins() iter.Seq[*RegistryLogin] {
 // that covers the stack, or else own, which came with the service.
 func (v *View) RegistryAuth(stack, image, own string) string {
 	login := v.Whole().RegistryLogin(imagespec.RegistryOf(image))
+	if c := v.Whole().Clone(stack); c != nil && login != nil && login.Spec.Covers(c.Source) { // it runs the same images
+		return login.Auth
+	}
 	if login == nil || !login.Spec.Covers(stack) {
 		return own
 	}

@@ -49,7 +49,7 @@ func (t *Task) MissedPortCheck() bool {
 // OnMesh reports whether every node must be able to reach the tasks.
 func (s *Service) OnMesh() bool { return s.Proxied() || Publishes(&s.Spec) }
 
-// ServicesRouted yields the services that have routes.
+// ServicesRouted yields the services that have routes which the proxies serve.
 func (v *View) ServicesRouted() iter.Seq[*Service] { return v.ServicesOfHost("") }
 
 // HasRoutes reports whether any service has a route.
@@ -69,9 +69,10 @@ func (v *View) RouteSettings() ingress.Settings {
 }
 
 func serviceHosts(s *Service, yield func(string)) {
-	if s.Routed() {
-		yield("")
+	if !ingress.AreServed(s.ActiveRoutes) {
+		return
 	}
+	yield("")
 	for _, r := range s.ActiveRoutes {
 		yield(r.Host)
 	}

@@ -121,7 +121,7 @@ type OneOff struct {
 // IsRun reports whether the task is that of "shoal run", which acts as a replica of its service. o may be nil.
 func (o *OneOff) IsRun() bool { return o != nil && o.DrillID == "" && o.Fence == nil }
 
-// SharesPolicy reports whether the task counts as one of its service in network policies. A drill has no network. o may be nil.
+// SharesPolicy reports whether the task counts as one of its service in network policies. A drill has its own. o may be nil.
 func (o *OneOff) SharesPolicy() bool { return o != nil && o.DrillID == "" }
 
 // OneOffs yields the temporary jobs of one-off tasks.

@@ -9,7 +9,7 @@ import (
 
 func TestEveryKindHasAFixture(t *testing.T) {
 	// A kind of the next release belongs here until that is recorded.
-	neverWritten := []Kind{KindTrial, KindVolume, KindKeptInputs, KindBuiltImage, KindLoadedImage}
+	neverWritten := []Kind{KindTrial, KindVolume, KindKeptInputs, KindBuiltImage, KindLoadedImage, KindClone, KindRehearsal}
 	releases := stored.Releases()
 	if last := releases[len(releases)-1]; last.Level < Level-1 {
 		t.Errorf("the last fixture is of level %d: record the release of level %d", last.Level, Level-1)

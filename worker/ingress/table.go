@@ -31,7 +31,7 @@ func buildTable(k assignment.Known, nodeID string, previous *proxy.Table) *proxy
 		services[s.ID] = &proxy.Service{ID: s.ID, Name: s.Name}
 	}
 	for _, s := range k.Services {
-		if len(s.Routes)+len(s.AuthPorts) > 0 {
+		if ingress.AreServed(s.Routes) || len(s.Routes) == 0 && len(s.AuthPorts) > 0 {
 			services[s.ID] = &proxy.Service{
 				ID: s.ID, Name: s.Name, Stack: s.Stack, Routes: s.Routes, AuthPorts: s.AuthPorts,
 				Wake: s.Wake, CanaryWeight: s.CanaryWeight, HoldTime: s.HoldTime, FormerPorts: s.FormerPorts,

@@ -39,6 +39,8 @@ func touched(v *state.View, events []state.Event, dirty map[string]bool) {
 		switch o := e.Object().(type) {
 		case *state.GitSource, *state.Stack, *state.Release:
 			mark(o.Key())
+		case *state.Rehearsal:
+			mark(o.Status.Stack)
 		case *state.Service:
 			mark(o.Spec.Labels[gitspec.Label])
 			if old, isUpdate := e.Old.(*state.Service); isUpdate {

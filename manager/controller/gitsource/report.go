@@ -96,8 +96,8 @@ func nextFailure(old, reported gitspec.Failure, now time.Time) gitspec.Failure {
 
 // PlanAcceptance records a deploy in the change that accepts it, if the caller is the task of the stack's source.
 // So no commit is deployed twice, whatever happens to that task or to the leader.
-func PlanAcceptance(v *state.View, stack, credentialID string, revision uint64, services []stackspec.Service) ([]state.Change, error) {
-	if s := v.GitSource(stack); s == nil || s.CredentialID != credentialID {
+func PlanAcceptance(v *state.View, stack, credentialID string, result gitspec.Deploy, services []stackspec.Service) ([]state.Change, error) {
+	if !IsCredential(v, stack, credentialID) {
 		return nil, nil
 	}
 	return edit(v, stack, func(s *state.GitSource) error {
@@ -108,7 +108,8 @@ func PlanAcceptance(v *state.View, stack, credentialID string, revision uint64, 
 		if reason := waitsFor(v, s); reason != "" {
 			return apierr.Conflict("the Git source of stack %s waits for %s", stack, reason)
 		}
-		status.Deploy = gitspec.Deploy{Commit: status.Pending.Commit, Digest: status.Pending.Digest, Revision: revision, Outcome: gitspec.Deploying}
+		status.Deploy = gitspec.Deploy{Commit: status.Pending.Commit, Digest: status.Pending.Digest, Revision: result.Revision, Outcome: gitspec.Deploying}
+		status.Deploy.Rehearsal = result.Rehearsal
 		status.Deploy.MissingImages = missingImages(v, services)
 		status.Deploy.Orphans = orphans(v, stack, services)
 		handlesPull := status.SyncsDone < status.PullRequested && status.PullRequested <= s.PendingSync
@@ -120,6 +121,12 @@ func PlanAcceptance(v *state.View, stack, credentialID string, revision uint64, 
 		s.Confirmed = true
 		return checkActive(v, s)
 	})
+}
+
+// IsCredential reports whether a credential is that of a stack's source.
+func IsCredential(v *state.View, stack, credentialID string) bool {
+	s := v.GitSource(stack)
+	return s != nil && s.CredentialID == credentialID
 }
 
 // missingImages returns the new images for which no registry has given a digest. The nodes may have them nevertheless.

@@ -58,15 +58,15 @@ func TestAnAnnouncedCommitIsAcceptedOnce(t *testing.T) {
 		t.Errorf("a report with another token: %v", err)
 	}
 	s.apply(PlanReport(s.View(), "shop", s.token, announcement(), time.Now()))
-	s.apply(PlanAcceptance(s.View(), "shop", "another token", 1, nil))
+	s.apply(PlanAcceptance(s.View(), "shop", "another token", gitspec.Deploy{Revision: 1}, nil))
 	if d := s.source().Status.Deploy; d.Outcome != "" {
 		t.Errorf("a user's deploy is recorded as %+v", d)
 	}
-	s.apply(PlanAcceptance(s.View(), "shop", s.token, 2, nil))
+	s.apply(PlanAcceptance(s.View(), "shop", s.token, gitspec.Deploy{Revision: 2}, nil))
 	if d := s.source().Status.Deploy; d.Digest != "digest" || d.Revision != 2 {
 		t.Errorf("the deploy is recorded as %+v", d)
 	}
-	if _, err := PlanAcceptance(s.View(), "shop", s.token, 3, nil); !errdefs.IsConflict(err) {
+	if _, err := PlanAcceptance(s.View(), "shop", s.token, gitspec.Deploy{Revision: 3}, nil); !errdefs.IsConflict(err) {
 		t.Errorf("a second deploy of the commit: %v", err)
 	}
 }
@@ -89,7 +89,7 @@ func TestOnlyTheDeployOfABaseUpdateIsMarked(t *testing.T) {
 		report := announcement()
 		report.Sync = c.sync
 		s.apply(PlanReport(s.View(), "shop", s.token, report, time.Now()))
-		s.apply(PlanAcceptance(s.View(), "shop", s.token, 2, nil))
+		s.apply(PlanAcceptance(s.View(), "shop", s.token, gitspec.Deploy{Revision: 2}, nil))
 		if got := s.source().Status.Deploy.BaseUpdate; got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
@@ -106,7 +106,7 @@ func TestWhatFollowsAnAnnouncementPreventsItsDeploy(t *testing.T) {
 		s := newSite(t)
 		s.apply(PlanReport(s.View(), "shop", s.token, announcement(), time.Now()))
 		interfere(s)
-		if _, err := PlanAcceptance(s.View(), "shop", s.token, 1, nil); !errdefs.IsConflict(err) {
+		if _, err := PlanAcceptance(s.View(), "shop", s.token, gitspec.Deploy{Revision: 1}, nil); !errdefs.IsConflict(err) {
 			t.Errorf("after a %s: %v", name, err)
 		}
 	}
@@ -159,7 +159,7 @@ func TestARevokedTokenIsReported(t *testing.T) {
 func TestASourceWithoutATaskIsNotListedAsDeployed(t *testing.T) {
 	s := newSite(t)
 	s.apply(PlanReport(s.View(), "shop", s.token, announcement(), time.Now()))
-	s.apply(PlanAcceptance(s.View(), "shop", s.token, 1, nil))
+	s.apply(PlanAcceptance(s.View(), "shop", s.token, gitspec.Deploy{Revision: 1}, nil))
 	listed := func() string { return Summarize(s.View(), s.source()).Failure.Error }
 	if !strings.Contains(listed(), "shoal why shoal-git-shop") {
 		t.Errorf("without a task: %q", listed())

@@ -39,8 +39,11 @@ func inProgress(v *state.View, stack string) string {
 	if r := v.Release(stack); r != nil && !r.Operation.Done() {
 		return "the " + string(r.Operation.Type) + " in progress"
 	}
+	if v.IsRehearsing(stack) {
+		return "the rehearsal in progress"
+	}
 	switch query.Deref(v.Stack(stack)).Phase {
-	case stackspec.Deploying:
+	case stackspec.Deploying, stackspec.Cloning:
 		return "the deploy in progress"
 	case stackspec.RollingBack:
 		return "the rollback in progress"
@@ -186,6 +189,12 @@ func outcomeOf(v *state.View, s *state.GitSource) (_ gitspec.Outcome, message st
 	}
 	if s.Spec.Chart != "" {
 		return releaseOutcome(v.Release(stack), number)
+	}
+	if r := v.Rehearsal(stack, s.Status.Deploy.Rehearsal); r != nil {
+		if r.Status.Revision == 0 {
+			return gitspec.Failed, r.Status.Summary()
+		}
+		number = r.Status.Revision
 	}
 	current := query.Deref(v.Stack(stack))
 	switch outcome := query.Deref(v.StackRevision(stack, number)).Outcome; {

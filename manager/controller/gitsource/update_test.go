@@ -20,7 +20,7 @@ import (
 func (s *site) accept(services ...stackspec.Service) {
 	s.t.Helper()
 	s.apply(PlanReport(s.View(), "shop", s.token, announcement(), time.Now()))
-	s.apply(PlanAcceptance(s.View(), "shop", s.token, 1, services))
+	s.apply(PlanAcceptance(s.View(), "shop", s.token, gitspec.Deploy{Revision: 1}, services))
 }
 
 func (s *site) update(update gitspec.Update) ([]state.Change, error) {
@@ -67,7 +67,7 @@ func TestADryRunDeploysNothingAndEnds(t *testing.T) {
 	dry.DryRun = true
 	s.Put(&dry)
 	s.apply(PlanReport(s.View(), "shop", s.token, announcement(), time.Now()))
-	if _, err := PlanAcceptance(s.View(), "shop", s.token, 1, nil); !errdefs.IsConflict(err) {
+	if _, err := PlanAcceptance(s.View(), "shop", s.token, gitspec.Deploy{Revision: 1}, nil); !errdefs.IsConflict(err) {
 		t.Errorf("a deploy: %v", err)
 	}
 	s.apply(PlanReport(s.View(), "shop", s.token, gitspec.Report{Plan: "a\x1b[2J\nb"}, time.Now()))

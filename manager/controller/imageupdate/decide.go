@@ -80,6 +80,8 @@ func (t *target) obstacle(v *state.View, record *state.FollowedTag, now time.Tim
 		return "a successful check"
 	case v.StackStopped(t.stack):
 		return "the start of the stack, which is stopped"
+	case v.IsRehearsing(t.stack):
+		return "the rehearsal in progress"
 	case phase != stackspec.Deployed && phase != stackspec.RolledBack, slices.ContainsFunc(t.users, isPending):
 		return "the stack to converge"
 	case !slices.ContainsFunc(t.outdated(record.Newest), runsTasks):
@@ -129,7 +131,8 @@ func isUpdating(v *state.View, record *state.FollowedTag, now time.Time) bool {
 	}
 	status := query.Deref(v.GitSource(record.Stack)).Status
 	phase := query.Deref(v.Stack(record.Stack)).Phase
-	return phase == stackspec.Deploying || phase == stackspec.RollingBack || status.PullRequested > status.SyncsDone
+	isDeploying := phase == stackspec.Deploying || phase == stackspec.RollingBack || v.IsRehearsing(record.Stack)
+	return isDeploying || status.PullRequested > status.SyncsDone
 }
 
 // News is what users should be told about a followed tag.

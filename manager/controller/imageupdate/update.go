@@ -18,6 +18,7 @@ import (
 	"shoal/internal/text/plain"
 	"shoal/manager/controller"
 	"shoal/manager/controller/gitsource"
+	"shoal/manager/controller/rehearsal"
 	"shoal/manager/controller/volume/operation"
 	"shoal/manager/plan/deploy"
 	"shoal/manager/remote/resolver"
@@ -181,15 +182,21 @@ func (s *step) deploy() ([]state.Change, error) {
 	}
 	outdated := t.outdated(s.record.Newest)
 	var errs []error
-	p, err := deploy.PlanTaskChange(s.view, t.stack, func(name string, task *swarm.TaskSpec) {
+	request := deploy.TaskChange(s.view, t.stack, func(name string, task *swarm.TaskSpec) {
 		if service := s.view.ServiceByName(name); slices.Contains(outdated, service) {
 			errs = append(errs, s.setImage(service, task))
 		}
-	}, s.now, id.New)
+	})
+	request.Message = "new image under the tag " + t.image
+	p, err := deploy.PlanDeploy(s.view, t.stack, request, nil, s.now, id.New)
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, err
 	}
-	p.Attribute(stackspec.Automatic, "new image under the tag "+t.image)
+	if rehearsal.IsDue(s.view, request, p, true) {
+		_, changes, err := rehearsal.PlanStart(s.view, rehearsal.Request{Stack: t.stack, Author: stackspec.Automatic, Deploy: request}, s.now)
+		return changes, err
+	}
+	p.Attribute(stackspec.Automatic, request.Message)
 	return p.Changes, nil
 }
 

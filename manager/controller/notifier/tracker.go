@@ -83,7 +83,7 @@ func (t *tracker) start(d *state.Destination, tracked []state.TrackedProblem) []
 		isAboutItself := item.Object.Type == api.ObjectDestination && item.Object.Name == d.Spec.Name
 		precedesDestination := item.IsNotice && item.StartedAt.Before(d.CreatedAt)
 		switch {
-		case t.report.IsForOthers, t.now.Before(item.MessageAt), isAboutItself, !item.IsFault():
+		case t.report.IsForOthers, t.now.Before(item.MessageAt), isAboutItself, !item.IsFault(), t.view.Clone(item.Stack) != nil:
 		case isKnown:
 			t.renew(&problems[i], item)
 		case open[item.Kind] < maxPerKind && !precedesDestination:

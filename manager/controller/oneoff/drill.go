@@ -2,7 +2,6 @@ package oneoff
 
 import (
 	"cmp"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,8 +12,9 @@ import (
 
 	"shoal/api"
 	"shoal/api/runspec"
-	"shoal/api/stackspec"
 	"shoal/core/assignment"
+	"shoal/core/datapath"
+	"shoal/manager/plan/confine"
 	"shoal/manager/plan/query"
 	"shoal/manager/plan/validate"
 	"shoal/raftstore/state"
@@ -28,6 +28,8 @@ type Drill struct {
 	Slot      int
 	// Scratch has the names of the copies, by those of the volumes.
 	Scratch map[string]string
+	// Dependencies is the clone that has the services which the task needs. Without one, it has no network.
+	Dependencies *state.Clone
 }
 
 // PlanDrill creates the temporary service for a restore drill of parent.
@@ -42,6 +44,9 @@ func PlanDrill(v *state.View, parent *state.Service, d Drill, now time.Time) ([]
 	useDataOf(&spec.TaskTemplate, parent, &state.Task{Slot: slot})
 	spec.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.id==" + d.NodeID}}
 	disconnect(&spec, slot)
+	if d.Dependencies != nil {
+		confine.New(v, d.Dependencies).Join(&spec, parent)
+	}
 	replaceMounts(&spec, d.Scratch)
 	if err := validate.CheckSpec(&spec); err != nil {
 		return nil, err
@@ -95,7 +100,7 @@ func replaceMounts(spec *api.ServiceSpec, scratch map[string]string) {
 			removed[m.Target] = runspec.Unmounted(m.Target)
 		case m.Type == mount.TypeBind:
 			m.ReadOnly = true
-			removed[m.Target] = mayHaveSocket(m.Source)
+			removed[m.Target] = datapath.MayHaveSocket(m.Source)
 		}
 	}
 	c.Mounts = slices.DeleteFunc(c.Mounts, func(m mount.Mount) bool { return removed[m.Target] })
@@ -106,11 +111,4 @@ func replaceMounts(spec *api.ServiceSpec, scratch map[string]string) {
 	}
 	// Nothing is to be created on the host.
 	spec.Run.Binds = slices.DeleteFunc(spec.Run.Binds, func(b runspec.Bind) bool { return b.Archive == "" })
-}
-
-// mayHaveSocket reports whether a path could reach a daemon of the host, which a read-only mount does not prevent.
-func mayHaveSocket(source string) bool {
-	dir := path.Clean(source) + "/"
-	isRuntimeDir := strings.HasPrefix(dir, "/run/") || strings.HasPrefix(dir, "/var/run/") || dir == "/var/" || dir == "//"
-	return source != stackspec.ShippedSource && (isRuntimeDir || path.Ext(source) == ".sock")
 }

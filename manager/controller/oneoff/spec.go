@@ -70,7 +70,7 @@ func deriveSpec(v *state.View, parent *state.Service, replica *state.Task, servi
 // accessLabels returns the labels that limit who may use a task, what it may do, and what is kept of it.
 func accessLabels(labels map[string]string) map[string]string {
 	kept := map[string]string{}
-	for _, key := range []string{stackspec.Label, assignment.SocketLabel, tasklog.KeepLabel} {
+	for _, key := range []string{stackspec.Label, stackspec.CloneLabel, assignment.SocketLabel, tasklog.KeepLabel} {
 		if value, ok := labels[key]; ok {
 			kept[key] = value
 		}

@@ -46,6 +46,7 @@ func clusterKinds() []kind {
 		{name: notify.LeaseExpired, find: fencedServices, severity: critical, state: "lease expired", check: "services"},
 		{name: notify.DeployFailed, find: refusedCommits, severity: warning, state: "deploy failed", check: "deploys"},
 		{name: notify.DeployFailed, find: failedDeploys, severity: warning, state: "deploy failed", check: "deploys"},
+		{name: notify.DeployFailed, find: failedRehearsals, severity: warning, state: "rehearsal failed", check: "deploys"},
 		{name: notify.RollbackFailed, find: failedRollbacks, severity: critical, state: "rollback failed", check: "deploys"},
 		{name: notify.DeployRegressed, find: regressedUpdates, severity: critical, state: "update went bad", check: "deploys"},
 		{name: notify.WaitOverdue, find: overdueWaits, severity: warning, state: "overdue", check: "waits"},

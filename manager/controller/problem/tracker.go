@@ -72,6 +72,9 @@ func (t *tracker) find(f facts) map[string]finding {
 	found := map[string]finding{}
 	for i := range t.kinds {
 		for _, c := range t.kinds[i].find(f) {
+			if f.view.Clone(c.stack).IsTemporary() { // its owner reports the result
+				continue
+			}
 			if earlier, exists := found[c.key]; !exists || earlier.unknown {
 				found[c.key] = finding{condition: c, kind: &t.kinds[i]}
 			}

@@ -44,7 +44,7 @@ func (c *cluster) push(d stackspec.Deploy) {
 	before := c.store.View()
 	var plan stackspec.Plan
 	c.ok(c.request(http.MethodPost, shopStack, d, &plan))
-	c.apply(gitsource.PlanAcceptance(before, "shop", source.CredentialID, plan.Revision, d.Spec.Services))
+	c.apply(gitsource.PlanAcceptance(before, "shop", source.CredentialID, gitspec.Deploy{Revision: plan.Revision}, d.Spec.Services))
 }
 
 func TestARenameInACommitSuggestsAnOptionOfTheSource(t *testing.T) {

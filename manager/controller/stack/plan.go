@@ -37,6 +37,8 @@ func plan(v *state.View, name string, now time.Time, restore Restore) outcome {
 		return outcome{changes: deploy.PlanExpiredSecrets(v, name), phase: stackspec.Removing, news: "generated secrets have expired"}
 	case s.Going():
 		return takeApart(v, s, now)
+	case s.Phase == stackspec.Cloning:
+		return outcome{}
 	case s.Revision != 0 && deploy.Empty(v, name):
 		// Other clients have taken it apart: they do not know of this object.
 		return outcome{changes: deploy.Forget(v, s), phase: stackspec.Removing, news: "all resources removed"}

@@ -111,6 +111,25 @@ func Describe(v *state.View, a *state.Audit, changes []state.Change) {
 	if a.Topic != "" {
 		a.Stacks = stacksOf(v, p.kind, name, changes)
 	}
+	describeClone(a, changes)
+}
+
+// describeClone puts a clone in the timelines of both stacks. A rehearsal has its own entry there.
+func describeClone(a *state.Audit, changes []state.Change) {
+	for _, c := range changes {
+		switch o := c.Object().(type) {
+		case *state.Clone:
+			if o.Phase == stackspec.CloneClearing {
+				a.Action = "cloned stack " + o.Source + " as " + o.Stack
+				a.Stacks = []string{o.Source, o.Stack}
+			}
+		case *state.Rehearsal:
+			if o.CreatedAt.IsZero() {
+				a.Action = "started a rehearsal of stack " + o.Status.Stack
+				a.Stacks = nil
+			}
+		}
+	}
 }
 
 // stacksOf returns the stacks in whose timelines a record appears. Only a secret or a config, which each of them

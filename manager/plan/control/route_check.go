@@ -83,6 +83,8 @@ func checkUnique(v *state.View, s *state.Service, r ingress.Route, earlier []ing
 		return errors.New("the service has it twice: remove one")
 	case len(earlier) == ingress.MaxRoutes:
 		return fmt.Errorf("a service has at most %d routes: use a wildcard", ingress.MaxRoutes)
+	case r.Hidden:
+		return nil
 	}
 	for other := range v.ServicesOfHost(r.Host) {
 		isInSameStack := other.Spec.Labels[stackspec.Label] == s.Spec.Labels[stackspec.Label]

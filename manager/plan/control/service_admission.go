@@ -8,6 +8,7 @@ import (
 	"shoal/api"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
+	"shoal/manager/plan/confine"
 	"shoal/manager/plan/query"
 	"shoal/manager/plan/validate"
 	"shoal/manager/task/binding"
@@ -36,6 +37,8 @@ func rules() []rule {
 		{check: func(a *admission) error { return resolveValues(a.view, &a.Spec, a.Known) }},
 		{check: (*admission).checkName},
 		{check: (*admission).checkOneOff},
+		{check: (*admission).checkClone},
+		{check: (*admission).checkTrial},
 		{check: (*admission).checkSocket, skipOnRollback: true},
 		{check: (*admission).checkNetworkPolicy},
 		{check: (*admission).activateRoutes},
@@ -110,6 +113,33 @@ func (a *admission) checkName() error {
 func (a *admission) checkOneOff() error {
 	if a.old != nil && a.old.OneOff != nil {
 		return apierr.Conflict(`service %s is a one-off task, which cannot be updated: stop it with "shoal service rm %[1]s"`, a.old.Spec.Name)
+	}
+	return nil
+}
+
+// checkClone leaves out stack plans, which confine their services themselves, and one-off tasks, which are derived from those.
+func (a *admission) checkClone() error {
+	if a.Spec.Labels[stackspec.ProfileLabel] != "" {
+		return apierr.At("Labels", apierr.Invalid("label %s marks a job that runs only in clones: remove it", stackspec.ProfileLabel))
+	}
+	c := a.view.Clone(a.Spec.Labels[stackspec.Label])
+	if a.old != nil {
+		c = cmp.Or(a.view.Clone(a.old.Spec.Labels[stackspec.Label]), c)
+	}
+	if c == nil || a.InStack || a.OneOff != nil {
+		return nil
+	}
+	proposed := query.StackService(a.view, &a.Service)
+	proposed.Run = a.Run
+	return confine.Check(a.view, c, proposed)
+}
+
+func (a *admission) checkTrial() error {
+	if !a.view.IsTrialRebuild() {
+		return nil
+	}
+	if reason := confine.TrialObstacle(a.view, &a.Spec, a.Run); reason != "" {
+		return apierr.Conflict("this cluster is a trial rebuild, which cannot confine the service, because it %s", reason)
 	}
 	return nil
 }

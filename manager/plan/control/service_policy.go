@@ -11,6 +11,7 @@ import (
 	"shoal/api/ingress"
 	"shoal/api/netpolicy"
 	"shoal/internal/apierr"
+	"shoal/manager/plan/confine"
 	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
@@ -20,20 +21,12 @@ func (a *admission) checkNetworkPolicy() error {
 	if a.NetworkPolicy == nil {
 		return nil
 	}
-	overlays, internal := len(a.Spec.TaskTemplate.Networks) > 0, true
-	for _, attachment := range a.Spec.TaskTemplate.Networks {
-		n := a.view.Network(attachment.Target)
-		overlays = overlays && n != nil && !n.NodeLocal
-		internal = internal && n != nil && n.Spec.Internal
-	}
-	hostMode := func(p swarm.PortConfig) bool { return p.PublishMode == swarm.PortConfigPublishModeHost }
-	hostPorts := slices.ContainsFunc(query.Deref(a.Spec.EndpointSpec).Ports, hostMode) ||
-		len(a.Run.BoundPorts()) > 0 || query.Deref(a.Run).PublishAllPorts
+	overlays, isBypassed := confine.PolicyReach(a.view, &a.Spec, a.Run)
 	var problem string
 	switch {
 	case !overlays:
 		problem = "it is enforced only on overlay networks: attach the service to one and to no other kind"
-	case internal && hostPorts:
+	case isBypassed:
 		problem = "with only internal networks, host-mode ports would bypass it: add a network that is not internal"
 	default:
 		return nil

@@ -32,9 +32,11 @@ func CheckStack(stack string, spec *stackspec.Spec) error {
 			f.Add(k.noun, r.name, once(k.noun, r.name), own(stack, r.labels), r.check())
 		}
 	}
-	for i := range spec.Services {
-		s := &spec.Services[i]
-		f.Add("service", s.Name, once("service", s.Name), own(stack, &s.Labels), checkStackService(s))
+	for _, services := range [][]stackspec.Service{spec.Services, spec.CloneJobs} {
+		for i := range services {
+			s := &services[i]
+			f.Add("service", s.Name, once("service", s.Name), own(stack, &s.Labels), checkStackService(s), checkProfile(s))
+		}
 	}
 	for _, name := range spec.GeneratedSecrets {
 		if !slices.ContainsFunc(spec.Secrets, func(s swarm.SecretSpec) bool { return s.Name == name }) {

@@ -15,7 +15,10 @@ import (
 // made of it.
 func current(v *state.View, stack string) *state.StackRevision {
 	r := &state.StackRevision{Stack: stack, RegistryAuth: map[string]string{}}
-	r.Spec.Quota = currentQuota(v, stack)
+	stored := currentRevision(v, stack)
+	r.Spec.Quota = stored.Spec.Quota
+	r.Spec.Rehearse = stored.Spec.Rehearse
+	setCloneJobs(r, cloneJobsOf(&stored))
 	for s := range v.ServicesOfStack(stack) {
 		if s.Leaving {
 			continue
@@ -43,6 +46,11 @@ func current(v *state.View, stack string) *state.StackRevision {
 		r.Spec.Configs, r.Configs = append(r.Spec.Configs, spec), append(r.Configs, c.ID)
 	}
 	return r
+}
+
+// currentRevision returns the zero revision for a stack without one.
+func currentRevision(v *state.View, stack string) state.StackRevision {
+	return query.Deref(v.StackRevision(stack, query.Deref(v.Stack(stack)).Revision))
 }
 
 // networkRequest is what a network was asked for with.

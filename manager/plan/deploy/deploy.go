@@ -10,6 +10,7 @@ import (
 	"shoal/api/appspec"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
+	"shoal/manager/plan/confine"
 	"shoal/manager/plan/query"
 	"shoal/manager/task/allocator"
 	"shoal/manager/task/orchestrator/update"
@@ -19,7 +20,15 @@ import (
 // PlanDeploy makes a stack what d says, and has the deploy followed.
 func PlanDeploy(v *state.View, name string, d *stackspec.Deploy, hosts []allocator.HostNetwork, now time.Time, newID func() string) (*StackPlan, error) {
 	p := &StackPlan{stack: name, now: now.Round(0).UTC(), newID: newID, hosts: hosts}
+	return p.planDeploy(v, d)
+}
+
+func (p *StackPlan) planDeploy(v *state.View, d *stackspec.Deploy) (*StackPlan, error) {
+	name := p.stack
 	p.inputs = cmp.Or(d.Inputs, Inputs(v, name))
+	if c := v.Clone(name); c != nil {
+		p.inputs = confine.Inputs(c, p.inputs)
+	}
 	p.FromStoredFiles = d.FromStoredFiles
 	p.followsFiles = d.Inputs != nil && !d.KeepServices
 	if _, err := p.planRequest(v, d); err != nil {
@@ -65,13 +74,15 @@ func (p *StackPlan) planRequest(v *state.View, d *stackspec.Deploy) (*StackPlan,
 	p.commit = d.Commit
 	p.prune = d.Prune
 	p.reset = d.ResetReplicas
-	if err := p.checkUnknownServices(v); err != nil {
-		return nil, err
-	}
 	if err := p.placeProjectPaths(v, d.ProjectPaths); err != nil {
 		return nil, err
 	}
 	p.applyRunOnce(v, d.RunOnce)
+	p.setCloneJobsAside(v, d.KeepServices)
+	p.confine(v)
+	if err := p.checkUnknownServices(v); err != nil {
+		return nil, err
+	}
 	p.ranBefore, p.skipJobs, p.rerunJobs = d.Rollback, d.SkipJobs, d.RerunJobs
 	next := &state.Stack{Name: p.stack, Phase: stackspec.Deploying, Atomic: d.Atomic, Restore: query.Deref(p.chart).Restore}
 	if d.Timeout > 0 {
@@ -163,6 +174,9 @@ func Forget(v *state.View, s *state.Stack) []state.Change {
 	changes := append(keepInputs(v, s.Name, false), state.Delete(state.KindStack, s.Name))
 	for r := range v.StackRevisions(s.Name) {
 		changes = append(changes, state.Delete(state.KindStackRevision, r.Key()))
+	}
+	for r := range v.Rehearsals(s.Name) {
+		changes = append(changes, state.Delete(state.KindRehearsal, r.Key()))
 	}
 	return changes
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
@@ -19,19 +18,16 @@ import (
 	"shoal/raftstore/state"
 )
 
-// PlanTaskChange deploys a stack as it runs, after change has edited the task of each service. It rolls back as a whole.
-func PlanTaskChange(
-	v *state.View, name string, change func(service string, task *swarm.TaskSpec), now time.Time, newID func() string,
-) (*StackPlan, error) {
-	running := current(v, name).Spec
-	request := &stackspec.Deploy{Atomic: true}
-	request.Spec = stackspec.Spec{Services: running.Services, Quota: running.Quota}
-	request.Commit = query.Deref(v.StackRevision(name, query.Deref(v.Stack(name)).Revision)).Commit
-	for i := range running.Services {
-		s := &running.Services[i]
+// TaskChange returns the deploy of a stack as it runs, after change has edited the task of each service. It rolls back as a whole.
+func TaskChange(v *state.View, name string, change func(service string, task *swarm.TaskSpec)) *stackspec.Deploy {
+	running := current(v, name)
+	request := &stackspec.Deploy{Atomic: true, Commit: currentRevision(v, name).Commit}
+	request.Spec = stackspec.Spec{Services: running.Spec.Services, Quota: running.Spec.Quota, CloneJobs: cloneJobsOf(running), Rehearse: running.Spec.Rehearse}
+	for i := range request.Spec.Services {
+		s := &request.Spec.Services[i]
 		change(s.Name, &s.TaskTemplate)
 	}
-	return PlanDeploy(v, name, request, nil, now, newID)
+	return request
 }
 
 // checkImageUpdates refuses automatic updates that could do harm unnoticed. It needs the complete draft,

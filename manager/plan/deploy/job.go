@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -27,6 +28,8 @@ func (p *StackPlan) decideJob(n *next) {
 	case p.rerunJobs && n.old != nil:
 		n.action = stackspec.Recreate
 		n.cause = "--rerun-jobs"
+	case n.old == nil && slices.Contains(p.skipped, n.wanted.Name):
+		n.skipped = true
 	case !p.skipJobs, n.action == stackspec.Keep && !p.failed(n.old):
 	case n.old == nil:
 		n.skipped = true

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/network"
@@ -53,6 +54,9 @@ func PlanUndeployed(v *state.View, u *stackspec.Undeployed, hosts []allocator.Ho
 		return nil, err
 	}
 	preview := service.view()
+	if preview.ServiceByName(wanted.Name) == nil {
+		return nil, apierr.Conflict("stack %s is a clone: %s", u.Stack, strings.Join(service.leftOut, "; "))
+	}
 	return &UndeployedPlan{Changes: resources.Changes, After: resources.view(), Service: preview.ServiceByName(wanted.Name), Preview: preview}, nil
 }
 
@@ -62,6 +66,7 @@ func withoutTraffic(s stackspec.Service) stackspec.Service {
 	s.Routes = nil
 	s.RouteOptions = nil
 	s.DependsOn = nil
+	s.Labels = withoutProfile(s.Labels)
 	return s
 }
 

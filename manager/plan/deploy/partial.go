@@ -11,6 +11,7 @@ import (
 	"shoal/api/ingress"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
+	"shoal/internal/apierr"
 	"shoal/internal/id"
 	"shoal/manager/plan/query"
 	"shoal/manager/task/allocator"
@@ -62,7 +63,11 @@ func PlanJob(v *state.View, stack string, spec *stackspec.Spec, job stackspec.Se
 	if err := p.run(draft.View()); err != nil {
 		return nil, "", err
 	}
-	return append(changes, p.Changes...), p.view().ServiceByName(job.Name).ID, nil
+	created := p.view().ServiceByName(job.Name)
+	if created == nil {
+		return nil, "", apierr.Conflict("stack %s is a clone: %s", stack, strings.Join(p.leftOut, "; "))
+	}
+	return append(changes, p.Changes...), created.ID, nil
 }
 
 // withMissingDependencies returns s and the services of spec that it waits for, directly

@@ -51,6 +51,8 @@ type StackPlan struct {
 	automatic           bool // it is the rollback after a failure
 	comparesOnly        bool // see PlanDrift
 	skipJobs, rerunJobs bool
+	skipped             []string             // jobs that are created without a run
+	leftOut             []string             // of a clone
 	made                *state.StackRevision // nil if nothing changes
 
 	base    *state.View // as it was
@@ -85,7 +87,8 @@ func (p *StackPlan) act(kind state.Kind, name, action string) {
 // already.
 func (p *StackPlan) run(v *state.View) error {
 	p.base, p.draft = v, state.NewDraft(v)
-	p.Changes, p.faults, p.Out = nil, apierr.List{}, stackspec.Plan{Stack: p.stack, RollbackTo: query.Deref(p.back).Number}
+	p.confine(v)
+	p.Changes, p.faults, p.Out = nil, apierr.List{}, stackspec.Plan{Stack: p.stack, RollbackTo: query.Deref(p.back).Number, LeftOut: p.leftOut}
 	for _, step := range []func() error{p.removeServices, p.undelete, p.resources, p.services, p.dependentRoutes} {
 		if err := step(); err != nil {
 			return err

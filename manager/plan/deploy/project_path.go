@@ -39,6 +39,13 @@ func (p *StackPlan) placeProjectPaths(v *state.View, paths []stackspec.ProjectPa
 }
 
 func (p *StackPlan) directoryOf(v *state.View, written stackspec.ProjectPath) (string, error) {
+	if c := v.Clone(p.stack); c != nil { // it has a volume in place of the directory
+		i := slices.IndexFunc(c.ProjectDirectories, func(dir string) bool { return strings.HasSuffix(dir, "/"+written.Relative) })
+		if i >= 0 && !slices.Contains(c.ProjectDirectories, written.Source) {
+			return c.ProjectDirectories[i], nil
+		}
+		return written.Source, nil
+	}
 	separate := path.Join(strings.TrimSuffix(written.Source, written.Relative), ".shoal", p.stack, written.Relative)
 	earlier := p.earlierDirectory(v, written)
 	// Files on the node itself are what its user has put there for this deploy, as in a directory for each release.

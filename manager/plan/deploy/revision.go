@@ -86,6 +86,8 @@ func (p *StackPlan) revision(isFirst bool) *state.StackRevision {
 	r := current(p.view(), p.stack)
 	r.Number = p.number
 	r.Spec.Quota = p.spec.Quota
+	r.Spec.Rehearse = p.spec.Rehearse
+	setCloneJobs(r, p.spec.CloneJobs)
 	r.Commit = p.commit
 	r.Inputs = p.inputs
 	r.FromStoredFiles = p.FromStoredFiles && !p.changesNoOverride()

@@ -100,6 +100,7 @@ func restoreStack(v *state.View, name string, o Rollback, why string, now time.T
 	r = withRotatedSecrets(v, withLaterOverrides(v, r), o.automatic)
 	p := &StackPlan{stack: name, spec: r.Spec, now: now.Round(0).UTC(), newID: newID, hosts: o.Hosts, prune: true, back: r, why: why}
 	p.spec.Secrets, p.spec.Configs = slices.Clone(r.Spec.Secrets), slices.Clone(r.Spec.Configs)
+	p.spec.CloneJobs = cloneJobsOf(r)
 	p.automatic = o.automatic
 	p.commit = r.Commit
 	p.ranBefore = r.Outcome == stackspec.Deployed

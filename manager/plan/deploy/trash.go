@@ -69,6 +69,9 @@ func volumeNames(v *state.View, stack string) []string {
 	for s := range v.ServicesOfStack(stack) {
 		note(&s.Spec, v.RunOf(s))
 	}
+	for _, name := range query.Deref(v.Clone(stack)).Volumes {
+		isOwn[name] = true
+	}
 	maps.DeleteFunc(isOwn, func(_ string, own bool) bool { return !own })
 	return slices.Sorted(maps.Keys(isOwn))
 }

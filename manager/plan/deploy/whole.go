@@ -14,6 +14,7 @@ func (p *StackPlan) planWhole() error {
 	if p.comparesOnly {
 		return nil
 	}
+	p.compareCloneSettings()
 	if !p.isRollback() {
 		for _, wanted := range p.spec.Services {
 			p.faults.Add("service", wanted.Name, control.CheckPredecessors(p.view(), p.view().ServiceByName(wanted.Name)))
@@ -25,12 +26,8 @@ func (p *StackPlan) planWhole() error {
 	return p.start()
 }
 
-func currentQuota(v *state.View, stack string) quotaspec.Amounts {
-	return query.Deref(v.StackRevision(stack, query.Deref(v.Stack(stack)).Revision)).Spec.Quota
-}
-
 func (p *StackPlan) compareQuota() {
-	switch old := currentQuota(p.base, p.stack); {
+	switch old := currentRevision(p.base, p.stack).Spec.Quota; {
 	case old == p.spec.Quota:
 	case old == quotaspec.Amounts{}:
 		p.act(state.KindQuota, p.stack, stackspec.Create)

@@ -15,7 +15,7 @@ func EachKeptSpec(v *state.View, fn func(api.ServiceSpec)) {
 	}
 	for stack := range v.Stacks() {
 		for r := range v.StackRevisions(stack.Name) {
-			for _, s := range r.Spec.Services {
+			for _, s := range r.Spec.AllServices() {
 				fn(s)
 			}
 		}

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/jobspec"
 	"shoal/api/stackspec"
+	"shoal/core/converge"
 	"shoal/core/taskstate"
 	"shoal/internal/apierr"
 	"shoal/raftstore/state"
@@ -92,4 +94,25 @@ func JobsUsing(v *state.View, valueID string) iter.Seq[*state.Service] {
 			}
 		}
 	}
+}
+
+// CompletedAt returns when the current version of a service that runs at each deploy has finished, or the zero time.
+func CompletedAt(v *state.View, s *state.Service) (at time.Time) {
+	runsToCompletion := converge.IsJob(&s.Spec) || converge.RunsOnce(&s.Spec)
+	if !runsToCompletion || s.OneOff != nil {
+		return at
+	}
+	if result, isFinal := v.JobResult(s); isFinal {
+		if result.State == jobspec.Succeeded { // without a time if it has a schedule
+			at = result.FinishedAt
+		}
+		return at
+	}
+	for t := range v.TasksOfService(s.ID) {
+		isCurrent := v.DifferenceOf(s, t.Revision) != state.Differs
+		if t.Status.State == taskstate.Complete && isCurrent && t.Status.At.After(at) {
+			at = t.Status.At
+		}
+	}
+	return at
 }

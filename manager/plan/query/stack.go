@@ -61,6 +61,7 @@ func PresentStack(v *state.View, name string, now time.Time) *stackspec.Stack {
 	default:
 		out.Phase = stackspec.Deploying
 	}
+	addClone(v, out)
 	if out.Phase != stackspec.Removing && v.StackStopped(name) && !isStoppedByRollback(v.Stack(name)) {
 		out.Phase = stopPhase(v, name)
 		out.Message = ""

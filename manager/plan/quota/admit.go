@@ -95,7 +95,8 @@ func changedStacks(v *state.View, changes []state.Change) []string {
 // applicable returns the quotas with limits that cover any of the stacks.
 func applicable(v *state.View, stacks []string) (quotas []quotaspec.Spec) {
 	for q := range v.Quotas() {
-		if q.Spec.Limits != (quotaspec.Amounts{}) && slices.ContainsFunc(stacks, q.Spec.Covers) {
+		isCovered := func(stack string) bool { return covers(v, q.Spec, stack) }
+		if q.Spec.Limits != (quotaspec.Amounts{}) && slices.ContainsFunc(stacks, isCovered) {
 			quotas = append(quotas, q.Spec)
 		}
 	}

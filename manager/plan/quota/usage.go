@@ -90,12 +90,18 @@ func usageOf(v *state.View, q quotaspec.Spec) usage {
 	return u
 }
 
+// covers counts a temporary clone against the quotas that admins have given its source. It has its own copy of the one in the files.
+func covers(v *state.View, q quotaspec.Spec, stack string) bool {
+	isOfAdmin := v.Quota(q.Name) != nil
+	return q.Covers(stack) || isOfAdmin && q.Covers(v.QuotaStack(stack))
+}
+
 // storedRequests returns the requests of the stored objects, by stack.
 func storedRequests(v *state.View, q quotaspec.Spec) map[string]map[subject]request {
 	byStack := map[string]map[subject]request{}
 	add := func(o state.Object, s subject, count func() request) {
 		stack, isOfUsers := rbac.StackOf(v, o) // the service of a Git source is the cluster's
-		if !isOfUsers || !q.Covers(stack) {
+		if !isOfUsers || !covers(v, q, stack) {
 			return
 		}
 		if byStack[stack] == nil {

@@ -172,6 +172,19 @@ func (a *admission) change(c state.Change) {
 		a.volumeOperation(o)
 	case *state.Release:
 		a.release(o)
+	case *state.StackRevision:
+		a.cloneJobs(o)
+	}
+}
+
+// cloneJobs checks the new jobs that a revision stores, because the cluster starts them later with its own rights.
+func (a *admission) cloneJobs(r *state.StackRevision) {
+	last := query.Deref(a.before.StackRevision(r.Stack, a.before.LastStackRevision(r.Stack)))
+	for _, job := range r.Spec.CloneJobs {
+		if !slices.ContainsFunc(last.Spec.CloneJobs, func(old stackspec.Service) bool { return state.SameJSON(old, job) }) {
+			a.subject = "service " + job.Name
+			a.containers(&job.ServiceSpec, job.Run)
+		}
 	}
 }
 

@@ -112,7 +112,7 @@ func (a *admission) privileges(c *swarm.ContainerSpec, run *runspec.Spec) {
 // labels checks for those by which nodes recognize their own containers and volumes.
 func (a *admission) labels(labels map[string]string) {
 	forUsers := []string{
-		assignment.SocketLabel, autoscale.Label, jobspec.Label, stackspec.OneOffLabel,
+		assignment.SocketLabel, autoscale.Label, jobspec.Label, stackspec.OneOffLabel, stackspec.CloneLabel,
 		volumespec.LabelOnNodeLoss, volumespec.LabelShareable, volumespec.LabelBackup, volumespec.LabelSnapshot,
 	}
 	for key := range labels {

@@ -33,7 +33,7 @@ func (a *admission) imageName(spec *swarm.ServiceSpec, run *runspec.Spec) {
 // update and roll back what an admin has built.
 func (a *admission) deployedBefore(stack string, image builtImage) bool {
 	for r := range a.before.StackRevisions(stack) {
-		if slices.ContainsFunc(r.Spec.Services, func(s stackspec.Service) bool { return builtImageOf(&s.ServiceSpec, s.Run) == image }) {
+		if slices.ContainsFunc(r.Spec.AllServices(), func(s stackspec.Service) bool { return builtImageOf(&s.ServiceSpec, s.Run) == image }) {
 			return true
 		}
 	}

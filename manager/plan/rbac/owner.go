@@ -31,6 +31,10 @@ func StackOf(v *state.View, object state.Object) (stack string, ok bool) {
 		return o.Stack, true
 	case *state.KeptInputs:
 		return o.Stack, true
+	case *state.Clone:
+		return o.Stack, true
+	case *state.Rehearsal:
+		return o.Status.Stack, true
 	case *state.Release:
 		return o.Name, true
 	case *state.ReleaseContent:

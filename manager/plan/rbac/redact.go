@@ -34,6 +34,7 @@ func hasSpec(object state.Object) bool {
 func (r *redactor) show(object state.Object) state.Object {
 	switch object.(type) {
 	case *state.VolumeClass, *state.PersistentVolume: // their options may hold an admin's passwords
+	case *state.Clone, *state.Rehearsal: // they hold requests
 	default:
 		if !hasSpec(object) || !r.isOnlyViewed(object) {
 			return object
@@ -49,6 +50,16 @@ func (r *redactor) show(object state.Object) state.Object {
 // redact marks the earlier values that differ from the current ones. Rollout progress depends on that difference.
 func (r *redactor) redact(object state.Object) state.Object {
 	switch o := object.(type) {
+	case *state.Clone:
+		c := *o
+		c.Pending = nil
+		c.Login = ""
+		return &c
+	case *state.Rehearsal:
+		c := *o
+		c.Request = nil
+		c.Rights = nil
+		return &c
 	case *state.Service:
 		c := *o
 		c.PreviousSpec = nil

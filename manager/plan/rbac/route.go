@@ -18,7 +18,7 @@ func (a *admission) routes(s *state.Service) {
 		a.routeReferences(r)
 		matched := slices.ContainsFunc(had, func(o ingress.Route) bool { return o.Match() == r.Match() && o.Weight == r.Weight })
 		switch {
-		case matched:
+		case matched, r.Hidden:
 		case r.Host == ingress.AnyHost:
 			a.refuse("only an admin of the whole cluster may add a route for all hosts")
 		case !a.rights.MayRoute(r.Host):

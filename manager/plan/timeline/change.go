@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,6 +55,38 @@ func revisionEntry(r *state.StackRevision) timeline.Entry {
 	if r.Outcome == stackspec.Failed || r.Outcome == stackspec.RolledBack {
 		e.Severity = timeline.Warning
 		e.Text += "; it failed"
+	}
+	return e
+}
+
+func (b *builder) addRehearsals() {
+	for r := range b.visible.Rehearsals("") {
+		b.add(rehearsalEntry(r.Status))
+	}
+}
+
+func rehearsalEntry(r stackspec.Rehearsal) timeline.Entry {
+	const maxLogLines = 10
+	e := timeline.Entry{
+		At: r.StartedAt, End: r.EndedAt, Kind: timeline.Rehearsal, Stack: r.Stack, Revision: r.Revision,
+		Author: r.Author, Commit: r.Commit, Details: slices.Clone(r.Steps),
+	}
+	who := cmp.Or(r.Author, "a user")
+	if r.Author == stackspec.Automatic {
+		who = "shoal"
+	}
+	e.Text = who + " rehearsed a deploy of stack " + r.Stack + "; " + r.Summary()
+	if r.Result == stackspec.RehearsalFailed || r.Result == stackspec.RehearsalInconclusive {
+		e.Severity = timeline.Warning
+	}
+	if r.Activity != "" {
+		e.Details = append(e.Details, r.Activity+"…")
+	}
+	if logs := query.Deref(r.Logs); logs.Text != "" {
+		lines := strings.Split(strings.TrimSpace(logs.Text), "\n")
+		for _, line := range lines[max(len(lines)-maxLogLines, 0):] {
+			e.Details = append(e.Details, logs.Service+" | "+line)
+		}
 	}
 	return e
 }

@@ -44,6 +44,7 @@ func Build(v *state.View, rights *access.Rights, q timeline.Query, now time.Time
 		}
 	}
 	b.addRevisions()
+	b.addRehearsals()
 	b.addAudits()
 	b.addScaling()
 	b.addFailures()

@@ -88,7 +88,7 @@ func (uses imageUses) addStacks(v *state.View) {
 		before := query.Deref(v.StackRevisionBefore(s.Name, s.Revision)).Number
 		required := []uint64{s.Revision, before, s.Fallback, query.RollbackTarget(v, s.Name, s.Revision)}
 		for r := range v.StackRevisions(s.Name) {
-			uses.add(imageUse{newest: r.CreatedAt, isRequired: slices.Contains(required, r.Number)}, r.Spec.Services...)
+			uses.add(imageUse{newest: r.CreatedAt, isRequired: slices.Contains(required, r.Number)}, r.Spec.AllServices()...)
 		}
 	}
 }

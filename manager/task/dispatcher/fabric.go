@@ -9,6 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/stackspec"
 	"shoal/core/assignment"
 	"shoal/core/taskstate"
 	"shoal/raftstore/state"
@@ -143,6 +144,7 @@ func serviceOf(s *state.Service) (service assignment.Service, published, ok bool
 	}
 	service = assignment.Service{ID: s.ID, Name: s.Spec.Name, Stack: s.Spec.Labels[stackLabel]}
 	service.Policy, service.Labels, service.Routes = s.NetworkPolicy, s.Peer().Labels, s.ActiveRoutes
+	service.CloneOf = s.Spec.Labels[stackspec.CloneLabel]
 	service.RouteGeneration = s.RouteGeneration
 	service.Leaving = s.Leaving
 	service.AuthPorts = s.AuthPorts
@@ -308,6 +310,9 @@ func (s scope) network(id string) (assignment.Network, bool) {
 func (s scope) service(id string) (assignment.Service, bool) {
 	stored := s.view.Service(id)
 	service, published, ok := serviceOf(stored)
+	if s.view.IsTrialRebuild() {
+		service.Policy = trialPolicy(service.Policy)
+	}
 	during := transitionOf(s.view, stored)
 	service.HoldTime = during.holdTime
 	service.FormerPorts = during.formerPorts

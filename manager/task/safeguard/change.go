@@ -43,8 +43,8 @@ func Of(v *state.View, s *state.Service, revision uint64) *Change {
 	if r == nil || s.OneOff != nil || v.CSIOf(s.ID, revision) != nil {
 		return nil
 	}
-	c := &Change{view: v, service: s, revision: r, version: versionOf(&r.Spec, r.Run)}
-	if revision != s.Revision && c.version != versionOf(&s.Spec, v.RunOf(s)) {
+	c := &Change{view: v, service: s, revision: r, version: VersionOf(&r.Spec, r.Run)}
+	if revision != s.Revision && c.version != VersionOf(&s.Spec, v.RunOf(s)) {
 		return nil
 	}
 	c.DataChange = state.DataChange{At: r.CreatedAt, Stack: s.Spec.Labels[stackspec.Label], Service: s.Spec.Name, IsJob: v.IsDeployJob(s)}
@@ -81,8 +81,8 @@ func isOfStackRollback(v *state.View, name string, r *state.Revision) bool {
 	return current != nil && current.CreatedAt.Equal(r.CreatedAt) && (current.RollbackTo != 0 || current.ReleaseRollback)
 }
 
-// versionOf identifies the images of a task.
-func versionOf(spec *swarm.ServiceSpec, run *runspec.Spec) string {
+// VersionOf identifies the images of a task.
+func VersionOf(spec *swarm.ServiceSpec, run *runspec.Spec) string {
 	if spec.TaskTemplate.ContainerSpec == nil {
 		return ""
 	}

@@ -33,7 +33,7 @@ func FirstHistory(v *state.View, p *state.PersistentVolume, now time.Time) *stat
 	versions := map[string][]string{}
 	for _, s := range binding.Owners(v, p) {
 		if s.OneOff == nil && slices.Contains(binding.WrittenBy(v, &s.Spec), p) {
-			versions[s.Spec.Name] = []string{versionOf(&s.Spec, v.RunOf(s))}
+			versions[s.Spec.Name] = []string{VersionOf(&s.Spec, v.RunOf(s))}
 		}
 	}
 	if len(versions) == 0 {
@@ -63,7 +63,7 @@ func PlanStorage(draft *state.Draft, taskID string, storage *taskstate.Storage, 
 		}
 		next := *p
 		if next.History = FirstHistory(v, p, r.CreatedAt); next.History != nil {
-			next.History.Versions[s.Spec.Name] = []string{versionOf(&r.Spec, r.Run)}
+			next.History.Versions[s.Spec.Name] = []string{VersionOf(&r.Spec, r.Run)}
 			records = append(records, state.Put(&next))
 		}
 	}
@@ -75,7 +75,7 @@ func WritersLike(p *state.PersistentVolume, spec *swarm.ServiceSpec, run *runspe
 	if p.History == nil {
 		return nil
 	}
-	version := versionOf(spec, run)
+	version := VersionOf(spec, run)
 	for name, versions := range p.History.Versions {
 		if current(versions) == version {
 			names = append(names, name)
@@ -132,7 +132,7 @@ func noteStatus(v *state.View, h *state.DataHistory, t *state.Task) {
 		return
 	}
 	r := v.Revision(t.ServiceID, t.Revision)
-	isOtherWriter := r == nil || r.Spec.Name != h.Unserved.Service || versionOf(&r.Spec, r.Run) != h.Unserved.Version
+	isOtherWriter := r == nil || r.Spec.Name != h.Unserved.Service || VersionOf(&r.Spec, r.Run) != h.Unserved.Version
 	// DNS, load balancers and routes include a task only after it has been stored as running.
 	hasServed := t.Status.State == taskstate.Running || t.Status.State == taskstate.Complete
 	switch {

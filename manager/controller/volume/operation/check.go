@@ -51,6 +51,8 @@ func obstacle(v *state.View, op *state.VolumeOperation) error {
 func nodesOf(op *state.VolumeOperation) []string {
 	from, to := op.Parts[0].From.NodeID, op.Parts[0].To.NodeID
 	switch {
+	case op.Type == typeStackClone:
+		return targetNodes(op)
 	case op.Type == typeSnapshot || op.Step == stepSnapshot || op.Step == stepUpload || op.Step == stepFiles:
 		return []string{from}
 	case op.Step == stepCopy || op.Type == typeMove:
@@ -80,7 +82,7 @@ func volumeObstacle(v *state.View, op *state.VolumeOperation, part state.VolumeP
 		return fmt.Errorf("volume %s stays on its node, which has returned, or failover was turned off", part.Ref)
 	}
 	if op.Step == stepSnapshot || op.Type == typeMove {
-		if err := sourceObstacle(v, part.From); err != nil {
+		if err := sourceObstacle(v, op, part.From); err != nil {
 			return err
 		}
 	}
@@ -104,13 +106,14 @@ func volumeAt(v *state.View, l volumespec.Location) (found *state.PersistentVolu
 	return found
 }
 
-func sourceObstacle(v *state.View, from volumespec.Location) error {
+func sourceObstacle(v *state.View, op *state.VolumeOperation, from volumespec.Location) error {
 	p := volumeAt(v, from)
 	switch {
 	case p == nil || !p.Live():
 		return errors.New("the source volume was removed or replaced")
 	case p.Phase == volumespec.Lost:
 		return fmt.Errorf("volume %s is lost", query.VolumeRef(v, p))
+	case op.Type == typeStackClone: // it pauses the writers on all nodes
 	case slices.ContainsFunc(safeguard.WriterNodes(v, p), func(nodeID string) bool { return nodeID != from.NodeID }):
 		return fmt.Errorf("volume %s got a writer on another node, so the copy would not be consistent", query.VolumeRef(v, p))
 	}

@@ -44,6 +44,8 @@ type Config struct {
 	// Used returns the latest sample of a volume's size.
 	Used func(volumeID string) (int64, bool)
 	Tail controller.Tail // optional
+	// CloneDependencies plans a temporary clone, owned by a drill, of the services that its service depends on. Optional.
+	CloneDependencies func(v *state.View, op *state.VolumeOperation, parent *state.Service) ([]state.Change, error)
 	// Peers returns the members of the consensus. Without it, every manager counts as a voter.
 	Peers func() []query.Peer
 
@@ -98,7 +100,9 @@ func (c *Controller) Run(ctx context.Context) error {
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	wg.Go(func() { c.enterRepositories(ctx) })
+	if !c.config.Store.View().IsTrialRebuild() {
+		wg.Go(func() { c.enterRepositories(ctx) })
+	}
 	return controller.Loop(ctx, c.config.Store, controller.Every(10*time.Millisecond), func(context.Context) (time.Time, error) {
 		c.mu.Lock()
 		defer c.mu.Unlock()

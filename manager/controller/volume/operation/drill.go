@@ -28,6 +28,8 @@ const (
 	drillPlacementTime = time.Minute
 	// drillTimeout is how long it may take to pull its image, and then again to become ready.
 	drillTimeout = 10 * time.Minute
+	// drillCloneTime is how long the services that it depends on may take to be restored and to start.
+	drillCloneTime = 6 * time.Hour
 	// drillRunTime is how long a task without a check must keep running.
 	drillRunTime = 30 * time.Second
 	// drillLogBytes of its last output are part of the error.
@@ -68,6 +70,9 @@ func planDrill(v *state.View, op *state.VolumeOperation, now time.Time) ([]state
 		return nil, apierr.Precondition("the service to start was removed")
 	}
 	d := oneoff.Drill{ID: op.ID, ServiceID: drillJobID(op), NodeID: op.Parts[0].To.NodeID, Scratch: map[string]string{}}
+	if c := v.CloneOwnedBy(op.ID); c != nil && c.Phase == stackspec.CloneReady {
+		d.Dependencies = c
+	}
 	var changes []state.Change
 	for _, part := range op.Parts {
 		p := v.PersistentVolume(part.VolumeID)
@@ -106,7 +111,11 @@ func (c *Controller) drill(ctx context.Context, op *state.VolumeOperation) (r vo
 	if !slices.ContainsFunc(op.Parts, func(part state.VolumePart) bool { return part.Bytes > 0 }) {
 		return r, apierr.Precondition("it is empty, so its service would only start with new data")
 	}
-	err := c.commit(ctx, op, func(v *state.View) ([]state.Change, error) {
+	lack, err := c.startDependencies(ctx, op)
+	if err != nil {
+		return r, err
+	}
+	err = c.commit(ctx, op, func(v *state.View) ([]state.Change, error) {
 		if v.PersistentVolume(op.Parts[0].To.ID) != nil { // by an earlier leader
 			return nil, nil
 		}
@@ -138,7 +147,38 @@ func (c *Controller) drill(ctx context.Context, op *state.VolumeOperation) (r vo
 	if drillTask(v, op).Status.Available() && (!isChecked || hasSidecars) {
 		c.await(ctx, time.Now().Add(drillRunTime), hasEnded)
 	}
-	return r, cmp.Or(ctx.Err(), c.drillFailure(ctx, op, name))
+	err = cmp.Or(ctx.Err(), c.drillFailure(ctx, op, name))
+	if lack != "" && errdefs.IsDataLoss(err) { // the backup may be sound
+		return r, apierr.Precondition("service %s did not start, but neither did those that it depends on: %s", name, lack)
+	}
+	return r, err
+}
+
+// startDependencies waits for the clone of what the service depends on. If that fails, it says why, and the service may still start alone.
+func (c *Controller) startDependencies(ctx context.Context, op *state.VolumeOperation) (lack string, _ error) {
+	err := c.commit(ctx, op, func(v *state.View) ([]state.Change, error) {
+		parent := v.Service(op.DrillServiceID)
+		if c.config.CloneDependencies == nil || parent == nil || v.CloneOwnedBy(op.ID) != nil {
+			return nil, nil
+		}
+		changes, refusal := c.config.CloneDependencies(v, op, parent)
+		if refusal != nil {
+			lack = refusal.Error()
+			return nil, nil
+		}
+		return changes, nil
+	})
+	if err != nil {
+		return "", err
+	}
+	hasEnded := c.await(ctx, time.Now().Add(drillCloneTime), func(v *state.View) bool {
+		clone := v.CloneOwnedBy(op.ID)
+		return clone == nil || clone.Phase.IsFinal()
+	})
+	if !hasEnded {
+		lack = "they were not ready after " + drillCloneTime.String()
+	}
+	return cmp.Or(query.Deref(c.config.Store.View().CloneOwnedBy(op.ID)).Message, lack), ctx.Err()
 }
 
 // drillTask returns an empty task if there is none yet.
@@ -184,7 +224,7 @@ func (c *Controller) drillFailure(ctx context.Context, op *state.VolumeOperation
 	if targets := writableBinds(v.Service(op.DrillServiceID)); len(targets) > 0 {
 		cause = fmt.Sprintf("a drill cannot write to %s, so if the service must, mount a volume there or use verify_command; %s", strings.Join(targets, ", "), cause)
 	}
-	return errdefs.ErrDataLoss.WithMessage(fmt.Sprintf("service %s did not start from it without a network: %s", name, cause))
+	return errdefs.ErrDataLoss.WithMessage(fmt.Sprintf("service %s did not start from it without the outside network: %s", name, cause))
 }
 
 // writableBinds returns the targets of the bind mounts that a drill has made read-only. s may be nil.

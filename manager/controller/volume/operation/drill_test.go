@@ -44,7 +44,7 @@ func TestDrill(t *testing.T) {
 		}, "kept running", "service started"},
 		"crashes": {
 			reporting(taskstate.Status{State: taskstate.Failed, Reason: taskstate.ReasonExited, Err: "non-zero exit (1)"}),
-			"did not start from it without a network: non-zero exit (1)", "read back, no drill has passed",
+			"did not start from it without the outside network: non-zero exit (1)", "read back, no drill has passed",
 		},
 		"lacks its image": {
 			reporting(taskstate.Status{State: taskstate.Rejected, Err: "no such image"}), "could not be tried on node b: no such image", "read back",

@@ -33,6 +33,8 @@ const (
 	typePromote  = "promote"
 	typeVerify   = "verify"
 	typeFiles    = "file-restore"
+	// typeStackClone fills the volumes of a stack's clone. Its parts may be on several nodes.
+	typeStackClone = "stack-clone"
 
 	// These have no parts, like a backup or a verification of the cluster's state.
 	typePrune   = "prune"
@@ -104,6 +106,8 @@ func steps(op *state.VolumeOperation) []string {
 	switch {
 	case op.Repository != nil:
 		return []string{stepCreate, stepDownload, stepStop, stepStart}
+	case op.Type == typeStackClone: // its snapshots are the new volumes
+		return []string{stepSnapshot, stepStop, stepStart}
 	case op.Snapshot != "":
 		return []string{stepCreate, stepCopy, stepStop, stepStart}
 	}

@@ -204,15 +204,16 @@ func result(v *state.View, op *state.VolumeOperation) string {
 	what := fmt.Sprintf("%s (%s)", strings.Join(refs, ", "), bytesText(total))
 	node, takenAt := query.HostnameOf(v, op.Parts[0].To.NodeID), op.TakenAt.UTC().Format(time.RFC3339)
 	return map[string]string{
-		typeMove:     "moved " + what + " to " + destination(node, op.Parts[0]),
-		typeSnapshot: "created snapshot " + op.Snapshot + " of " + what,
-		typeBackup:   "created backup " + op.BackupID + " of " + what,
-		typeRestore:  "restored " + what + " on " + node + " as of " + takenAt,
-		typeFiles:    fmt.Sprintf("restored %q in %s as of %s", op.Path, what, takenAt),
-		typeVerify:   "verified backup " + op.BackupID + " of " + what + " on " + node,
-		typeClone:    "created " + what + " on " + node,
-		typeStandby:  "refreshed the standby copy of " + what + " on " + node,
-		typePromote:  "promoted the standby copy of " + what + " on " + node + " as of " + takenAt,
+		typeMove:       "moved " + what + " to " + destination(node, op.Parts[0]),
+		typeSnapshot:   "created snapshot " + op.Snapshot + " of " + what,
+		typeBackup:     "created backup " + op.BackupID + " of " + what,
+		typeRestore:    "restored " + what + " on " + node + " as of " + takenAt,
+		typeFiles:      fmt.Sprintf("restored %q in %s as of %s", op.Path, what, takenAt),
+		typeVerify:     "verified backup " + op.BackupID + " of " + what + " on " + node,
+		typeClone:      "created " + what + " on " + node,
+		typeStackClone: "created " + what + " as of " + takenAt,
+		typeStandby:    "refreshed the standby copy of " + what + " on " + node,
+		typePromote:    "promoted the standby copy of " + what + " on " + node + " as of " + takenAt,
 	}[op.Type]
 }
 

@@ -49,7 +49,11 @@ func (c *Controller) awaitRestores(ctx context.Context, rebuild *state.VolumeOpe
 		return r, fmt.Errorf(`volume %s is still lost; restore it, or give it up with "shoal volume rebind %s --empty", `+
 			`and run "shoal volume restore-lost" again%s`, strings.Join(failed, ", "), failed[0], notes.String())
 	}
-	r.Note = "backup schedules are active" + notes.String()
+	schedules := "backup schedules are active"
+	if v.IsTrialRebuild() {
+		schedules = "a trial takes no backups"
+	}
+	r.Note = schedules + notes.String()
 	return r, nil
 }
 

@@ -31,6 +31,7 @@ func credentials(v *state.View, r volumespec.Repository) (out volumerpc.Reposito
 		return out, apierr.Invalid("PasswordSecret is required: create a secret with the repository's password, and keep a copy outside the cluster")
 	}
 	out.URL = r.URL
+	out.IsReadOnly = v.IsTrialRebuild()
 	password := v.SecretByName(r.PasswordSecret)
 	if password == nil {
 		return out, apierr.NotFound("secret", r.PasswordSecret)

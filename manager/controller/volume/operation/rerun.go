@@ -8,11 +8,9 @@ import (
 	"time"
 
 	"shoal/api"
-	"shoal/api/jobspec"
 	"shoal/api/stackspec"
-	"shoal/core/converge"
-	"shoal/core/taskstate"
 	"shoal/manager/plan/control"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 
@@ -23,7 +21,7 @@ func (pl *Planner) rerunJobs() string {
 	dataTimes := pl.restoredStacks()
 	for _, stack := range slices.Sorted(maps.Keys(dataTimes)) {
 		for s := range pl.v.ServicesOfStack(stack) {
-			if !completedAt(pl.v, s).After(dataTimes[stack]) {
+			if !query.CompletedAt(pl.v, s).After(dataTimes[stack]) {
 				continue
 			}
 			if err := pl.rerun(s); err != nil {
@@ -65,27 +63,6 @@ func stacksOf(v *state.View, p *state.PersistentVolume) (stacks []string) {
 		}
 	}
 	return stacks
-}
-
-// completedAt returns when the current version of a service that runs at each deploy has finished, or the zero time.
-func completedAt(v *state.View, s *state.Service) (at time.Time) {
-	runsToCompletion := converge.IsJob(&s.Spec) || converge.RunsOnce(&s.Spec)
-	if !runsToCompletion || s.OneOff != nil {
-		return at
-	}
-	if result, isFinal := v.JobResult(s); isFinal {
-		if result.State == jobspec.Succeeded { // without a time if it has a schedule
-			at = result.FinishedAt
-		}
-		return at
-	}
-	for t := range v.TasksOfService(s.ID) {
-		isCurrent := v.DifferenceOf(s, t.Revision) != state.Differs
-		if t.Status.State == taskstate.Complete && isCurrent && t.Status.At.After(at) {
-			at = t.Status.At
-		}
-	}
-	return at
 }
 
 func (pl *Planner) rerun(s *state.Service) error {

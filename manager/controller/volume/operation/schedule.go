@@ -59,8 +59,10 @@ func (c *Controller) RunRepositories(ctx context.Context) error {
 	return queue.Run(ctx)
 }
 
-// backupsPaused reports whether the cluster's records may be outdated, as after a restore.
-func backupsPaused(v *state.View) bool { return v.Cluster().Rebuilding || v.AwaitsNodes() }
+// backupsPaused reports whether the cluster's records may be outdated, as after a restore, or are those of another.
+func backupsPaused(v *state.View) bool {
+	return v.Cluster().Rebuilding || v.AwaitsNodes() || v.IsTrialRebuild()
+}
 
 // applyRepository is applyPolicies for a repository.
 func (pl *Planner) applyRepository(name string) (due time.Time, refused *state.VolumeOperation) {

@@ -21,6 +21,7 @@ type slot struct {
 	backup     bool // scheduled backups take hours, and standby refreshes must not wait for them
 	locationID string
 	repository string
+	spansNodes bool // two such snapshots could each hold the pause of one node, and wait for the other
 }
 
 type slots struct {

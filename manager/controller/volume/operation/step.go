@@ -108,6 +108,9 @@ func (c *Controller) transfer(ctx context.Context, op *state.VolumeOperation) (r
 		for _, part := range op.Parts {
 			wanted = append(wanted, slot{locationID: part.From.ID})
 		}
+		if len(targetNodes(op)) > 1 {
+			wanted = append(wanted, slot{spansNodes: true})
+		}
 	}
 	c.update(op.ID, func(s *status) { s.queued = true })
 	err = c.slots.acquire(ctx, wanted)
@@ -124,7 +127,10 @@ func (c *Controller) transfer(ctx context.Context, op *state.VolumeOperation) (r
 	case stepFiles:
 		return c.restoreFiles(ctx, op)
 	case stepSnapshot, stepPrecopy:
-		r, err = agent.Snapshot(ctx, snapshotRequest(v, op), c.report(op, 0))
+		if op.Type == typeStackClone {
+			return c.snapshotNodes(ctx, op)
+		}
+		r, err = agent.Snapshot(ctx, snapshotRequest(v, nodeID, op), c.report(op, 0))
 		return r, c.onNode(nodeID, err)
 	}
 	repository, err := credentials(v, *op.Repository)
@@ -163,13 +169,20 @@ func (c *Controller) download(ctx context.Context, op *state.VolumeOperation, re
 	return total, nil
 }
 
-// snapshotRequest uses the hooks of the first volume that has any.
-func snapshotRequest(v *state.View, op *state.VolumeOperation) (r volumerpc.SnapshotRequest) {
-	r.Headroom = headroom(v, op.Parts[0].From.NodeID)
+// snapshotRequest is for the parts that a node reads. It uses the hooks of the first volume that has any.
+func snapshotRequest(v *state.View, nodeID string, op *state.VolumeOperation) (r volumerpc.SnapshotRequest) {
+	r.Headroom = headroom(v, nodeID)
 	r.Precopy = op.Step == stepPrecopy
 	var quiesce *volumespec.Quiesce
 	for _, part := range op.Parts {
-		r.Pairs = append(r.Pairs, volumerpc.Pair{From: part.From, To: part.Snapshot})
+		if part.From.NodeID != nodeID {
+			continue
+		}
+		to := part.Snapshot
+		if op.Type == typeStackClone {
+			to = part.To
+		}
+		r.Pairs = append(r.Pairs, volumerpc.Pair{From: part.From, To: to})
 		if p := volumeAt(v, part.From); p != nil && p.Live() && v.ClaimOf(p) != nil {
 			quiesce = cmp.Or(quiesce, v.ClaimOf(p).Spec.Quiesce)
 		}

@@ -1,0 +1,159 @@
+package release_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/api/appspec"
+	"shoal/api/runspec"
+	"shoal/api/stackspec"
+	"shoal/api/timeline"
+	"shoal/core/volumerpc"
+)
+
+const testStack = "/shoal/v1/stacks/test"
+
+// Advance lets a snapshot span nodes. Package volume of the worker tests the barrier.
+func (h *hosts) Advance(context.Context, volumerpc.Advance) error { return nil }
+
+// clone copies shop to test, and returns how that has ended.
+func (c *cluster) clone(request stackspec.CloneRequest) *stackspec.Clone {
+	c.t.Helper()
+	request.Source = "shop"
+	c.ok(c.request(http.MethodPost, testStack+"/clone", request, nil))
+	c.until("the clone", func() bool { return c.store.View().Clone("test").Phase.IsFinal() })
+	return get[stackspec.Stack](c, testStack).Clone
+}
+
+// inProfile adds a job that writes to the database's volume.
+func inProfile(profile, image string) part {
+	return func(c *appspec.Content) {
+		job := mounting(service(profile, image), "shop_db")
+		job.Labels = map[string]string{stackspec.ProfileLabel: profile}
+		job.Mode.ReplicatedJob = &swarm.ReplicatedJob{}
+		job.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: swarm.RestartPolicyConditionNone}
+		job.DependsOn = []api.Dependency{{Service: "shop_db", Condition: api.Started}}
+		c.Spec.Services = append(c.Spec.Services, job)
+	}
+}
+
+func TestCloneHasTheDataAndRunsOnlyItsOwnJobs(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.deploys(stackspec.Deployed, stackOf("web:1", migrating("migrate:m"), inProfile(stackspec.ProfileClone, "mask:x")))
+		c.equal("tasks of the source", c.starts(), "db=db:1 migrate=migrate:m web=web:1")
+		c.equal("phase", string(c.clone(stackspec.CloneRequest{}).Phase), "ready")
+		c.equal("tasks of the clone", c.starts(), "test_db=db:1 test_clone=mask:x test_web=web:1")
+		c.equal("data of the clone", c.volume("test_db"), "1;m;1;x;")
+		c.equal("data of the source", c.volume("shop_db"), "1;m;")
+
+		c.clone(stackspec.CloneRequest{})
+		c.equal("data after a refresh", c.volume("test_db"), "1;m;1;x;")
+		c.equal("trash", c.trashedData(), "1;m;1;x;")
+		for _, stack := range []string{"shop", "test"} {
+			c.contains(fmt.Sprint(get[timeline.Timeline](c, "/shoal/v1/history?stack="+stack)), "stack "+stack)
+		}
+	})
+}
+
+func TestCloneOfAChart(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.succeeds("", c.deploy(chart("web:1", password("password", "secret"))))
+		c.equal("phase", string(c.clone(stackspec.CloneRequest{}).Phase), "ready")
+		c.equal("data", c.volume("test_db"), "1;1;")
+		c.equal("secret", string(c.store.View().SecretByName("test_password").Spec.Data), "secret")
+	})
+}
+
+func TestFailedMaskOpensNoRoute(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.deploys(stackspec.Deployed, stackOf("web:1", routedWeb, inProfile(stackspec.ProfileClone, "broken")))
+		var request stackspec.CloneRequest
+		_, err := request.AddHosts([]string{"copy.test"})
+		c.ok(err)
+		c.equal("phase", string(c.clone(request).Phase), "failed")
+		c.post(testStack, renamed(stackOf("web:2", routedWeb)))
+		if served := slices.Collect(c.store.View().ServicesOfHost("copy.test")); len(served) > 0 {
+			t.Errorf("service %s serves the data that was not masked", served[0].Spec.Name)
+		}
+		c.refused(testStack+"/open", nil, "has not been prepared")
+	})
+}
+
+// renamed returns a deploy as it is loaded for the stack test.
+func renamed(d stackspec.Deploy) (out stackspec.Deploy) {
+	data, _ := json.Marshal(d) // it has no odd values
+	_ = json.Unmarshal([]byte(strings.ReplaceAll(string(data), "shop_", "test_")), &out)
+	return out
+}
+
+func TestCloneRefusals(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.deploys(stackspec.Deployed, stackOf("web:1"))
+		c.post(testStack, renamed(stackOf("web:1")))
+		fromShop := stackspec.CloneRequest{Source: "shop"}
+		c.refused(testStack+"/clone", fromShop, "is not a clone of shop")
+		c.refused(shopStack+"/clone", fromShop, "choose another")
+		c.refused("/shoal/v1/stacks/shop_test/clone", fromShop, "choose another")
+		c.refused("/shoal/v1/stacks/"+strings.Repeat("x", 61)+"/clone", fromShop, "shorter name")
+		c.refused("/shoal/v1/stacks/other/clone", stackspec.CloneRequest{Source: "missing"}, "not found")
+		c.refused("/shoal/v1/stacks/other/clone", stackspec.CloneRequest{Source: "shop", Backup: "abc"}, "shoal backup ls")
+		c.refused(shopStack+"/open", nil, "is not a clone")
+	})
+}
+
+func TestCloneNeedsRoom(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.deploys(stackspec.Deployed, stackOf("web:1"))
+		c.locked(func() { c.used = 60 << 30 })
+		c.wait(10 * time.Minute)
+		c.refused(testStack+"/clone", stackspec.CloneRequest{Source: "shop"}, "cannot hold a copy of volume shop_db")
+	})
+}
+
+func TestCloneStaysConfined(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.deploys(stackspec.Deployed, stackOf("web:1"))
+		c.clone(stackspec.CloneRequest{})
+		d := renamed(stackOf("web:2"))
+		web := &d.Spec.Services[0]
+		web.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 80, PublishedPort: 8080}}}
+		web.TaskTemplate.Networks = append(web.TaskTemplate.Networks, swarm.NetworkAttachmentConfig{Target: "shop_default"})
+		web.TaskTemplate.ContainerSpec.Mounts = []mount.Mount{
+			{Type: mount.TypeBind, Source: "/var/run/docker.sock", Target: "/socket"},
+			{Type: mount.TypeBind, Source: "/srv/files", Target: "/files"},
+			{Type: mount.TypeVolume, Source: "shop_db", Target: "/original"},
+		}
+		agent := service("agent", "agent:1")
+		agent.Name = "test_agent"
+		agent.Run = &runspec.Spec{Privileged: true}
+		d.Spec.Services = append(d.Spec.Services, agent)
+		var plan stackspec.Plan
+		c.ok(c.request(http.MethodPost, testStack, d, &plan))
+		c.contains(strings.Join(plan.LeftOut, "\n"), "publishes no ports", "docker.sock is not mounted", "/srv/files is read-only", "test_agent: not started")
+
+		v := c.store.View()
+		stored := v.ServiceByName("test_web")
+		var mounts []string
+		for _, m := range stored.Spec.TaskTemplate.ContainerSpec.Mounts {
+			mounts = append(mounts, fmt.Sprint(m.Source, " ", m.ReadOnly))
+		}
+		c.equal("mounts", strings.Join(mounts, ", "), "/srv/files true, test_db false")
+		networks := stored.Spec.TaskTemplate.Networks
+		if n := v.Network(networks[0].Target); len(networks) != 1 || !n.Spec.Internal || n.Spec.Name != "test_default" {
+			t.Errorf("the networks are %v", networks)
+		}
+		if len(stored.Spec.EndpointSpec.Ports) > 0 || !stored.NetworkPolicy.Egress.Restricted || v.ServiceByName("test_agent") != nil {
+			t.Errorf("the clone is not confined: %+v", stored)
+		}
+	})
+}
