@@ -150,7 +150,7 @@ func TestComplete(t *testing.T) {
 		words string // "|" between words; the last is unfinished
 		want  string
 	}{
-		{"", "init join join-token leave node update cluster context migrate deploy ls rollback stack env app git service route autoscale image job network volume secret config rebalance ps run logs exec attach cp top stats port-forward problems history status ui why doctor preflight events notify login logout token provider registry quota certificate whoami ca unlock unlock-key audit backup restore recover daemon version completion"},
+		{"", "init join join-token leave node update cluster context migrate deploy ls rollback clone stack env app git service route autoscale image job network volume secret config rebalance ps run logs exec attach cp top stats port-forward problems history status ui why doctor preflight events notify login logout token provider registry quota certificate whoami ca unlock unlock-key audit backup restore recover daemon version completion"},
 		{"service|c", "create"},
 		{"service|create|--re", "--read-only --readiness-probe --rebalance --replace-after --replicas --replicas-max-per-node --reserve-cpu --reserve-memory --restart-condition --restart-delay --restart-max-attempts --restart-window"},
 		{"service|create|--mode|", "replicated global replicated-job global-job"},

@@ -35,7 +35,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 			withTopic("Cluster Commands",
 				cluster.InitCommand(s), cluster.JoinCommand(s), cluster.JoinTokenCommand(s), cluster.LeaveCommand(s), node.Command(s), cluster.UpdateCommand(s), cluster.Command(s), auth.ContextCommand(s), cluster.MigrateCommand(s)),
 			withTopic("Application Commands",
-				stack.DeployCommand(s), stack.UpCommand(s), system.ListCommand(s), stack.RollbackCommand(s), stack.Command(s), stack.EnvCommand(s), app.Command(s), git.Command(s, nested(s)), service.Command(s), route.Command(s),
+				stack.DeployCommand(s), stack.UpCommand(s), system.ListCommand(s), stack.RollbackCommand(s), stack.CloneCommand(s), stack.Command(s), stack.EnvCommand(s), app.Command(s), git.Command(s, nested(s)), service.Command(s), route.Command(s),
 				service.AutoscaleCommand(s), image.Command(s), job.Command(s), network.Command(s), volume.Command(s), secret.Command(s, secret.Secret), secret.Command(s, secret.Config), service.RebalanceCommand(s)),
 			withTopic("Task Commands",
 				system.PsCommand(s), container.RunCommand(s, stack.ProfileLoader),

@@ -10,6 +10,7 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/core/specdiff"
+	"shoal/internal/text/plain"
 )
 
 // Touches reports whether a deploy changes anything of a stack. One that a stock
@@ -40,6 +41,7 @@ func WritePlan(w io.Writer, p stackspec.Plan) error {
 	for _, ref := range p.EmptyVolumes {
 		fmt.Fprintf(&out, "volume %s starts empty\n", ref)
 	}
+	WriteLeftOut(&out, p)
 	fmt.Fprintf(&out, "%d to create, %d to update in place, %d to recreate, %d to remove; %d unchanged\n",
 		count[stackspec.Create], count[stackspec.Update], count[stackspec.Recreate], count[stackspec.Remove], count[stackspec.Keep])
 	_, err := io.WriteString(w, out.String())
@@ -135,6 +137,17 @@ func WriteDone(w io.Writer, p stackspec.Plan) {
 	}
 	for _, job := range p.SkippedJobs {
 		fmt.Fprintf(w, "Job %s is not run again; to run it, use 'shoal job run %[1]s'\n", job)
+	}
+	WriteLeftOut(w, p)
+}
+
+// WriteLeftOut prints what a clone lacks of its spec.
+func WriteLeftOut(w io.Writer, p stackspec.Plan) {
+	if len(p.LeftOut) > 0 {
+		fmt.Fprintln(w, "Left out of the clone:")
+	}
+	for _, line := range p.LeftOut {
+		fmt.Fprintln(w, "  "+plain.Line(line, 0))
 	}
 }
 

@@ -143,3 +143,11 @@ func changedParts(changes []string) string {
 	}
 	return strings.Join(shown, ", ")
 }
+
+// CloneOrigin returns a phrase such as "clone of shop, data from 2 hours ago".
+func CloneOrigin(c stackspec.Clone, now time.Time) string {
+	if c.DataAt.IsZero() {
+		return "clone of " + c.Source
+	}
+	return "clone of " + c.Source + ", data from " + strings.ToLower(Ago(c.DataAt, now))
+}

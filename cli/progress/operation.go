@@ -131,3 +131,9 @@ func transferBar(name string, p volumespec.Progress, redrawn bool) format.Bar {
 	bar.Text = fmt.Sprintf("%d%%", bar.Current)
 	return bar
 }
+
+// OperationFrame shows the transfer of one operation.
+func OperationFrame(display format.Progress, o volumespec.Operation) format.Frame {
+	_, isRedrawn := display.(*format.Screen)
+	return format.Frame{Bars: []format.Bar{transferBar("data", o.Progress, isRedrawn)}}
+}

@@ -30,6 +30,7 @@ Run it with --dry-run first, which also prints the upgrade notes that apply to t
 func clusterCreateCommand(s *command.Shell) *command.Command {
 	var setup provision.Setup
 	var managers, from, backup string
+	var isTrial bool
 	f := &command.Flags{}
 	setup.AddFlags(f)
 	s.AddContextName(f)
@@ -44,6 +45,7 @@ func clusterCreateCommand(s *command.Shell) *command.Command {
 	f.Choice(&managers, "managers", "Number of managers", "1", "3", "5").Def("3 from three hosts, 5 from seven")
 	f.Text(&from, "from", "Rebuild a lost cluster from the recovery file of 'shoal backup setup', or - for standard input")
 	f.Text(&backup, "backup", "ID of the backup of the state to rebuild from").Def("the newest")
+	f.Toggle(&isTrial, "trial", trialUsage)
 	return &command.Command{
 		Name: "create", Operands: "[OPTIONS] [USER@]HOST[:PORT]...", Short: "Create a cluster on hosts that you reach with SSH",
 		Long: createHelp, Flags: f, Min: 1, Max: -1,
@@ -53,8 +55,10 @@ func clusterCreateCommand(s *command.Shell) *command.Command {
 			}
 			setup.Roles.Managers, _ = strconv.Atoi(managers) // 0 without the flag
 			switch {
-			case from == "" && backup != "":
-				return errors.New("--backup requires --from")
+			case from == "" && (backup != "" || isTrial):
+				return errors.New("--backup and --trial require --from")
+			case isTrial && f.Changed("acme-email", "name"):
+				return errors.New("a trial orders no certificates and gets no context: omit --acme-email and --name")
 			case from == "":
 				return provision.Create(ctx, s, setup, hosts)
 			case f.Changed("encrypt"):
@@ -64,7 +68,7 @@ func clusterCreateCommand(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			return provision.Rebuild(ctx, s, setup, provision.Source{File: file, Backup: backup}, hosts)
+			return provision.Rebuild(ctx, s, setup, provision.Source{File: file, Backup: backup, IsTrial: isTrial}, hosts)
 		},
 	}
 }

@@ -25,7 +25,10 @@ func backUpToRepository(ctx context.Context, s *command.Shell, api *client.Clien
 }
 
 // rebuildFlags are the flags of a restore from a repository.
-type rebuildFlags struct{ recoveryFile, url, passwordFile, credentialsFile, backup string }
+type rebuildFlags struct {
+	recoveryFile, url, passwordFile, credentialsFile, backup string
+	isTrial                                                  bool
+}
 
 func (r *rebuildFlags) add(f *command.Flags) {
 	f.Text(&r.recoveryFile, "from", "Recovery file from 'shoal backup setup', or - for standard input")
@@ -33,7 +36,10 @@ func (r *rebuildFlags) add(f *command.Flags) {
 	f.Text(&r.passwordFile, "password-file", "File containing the repository's password")
 	f.Text(&r.credentialsFile, "credentials-file", "File with the lines AWS_ACCESS_KEY_ID=VALUE and AWS_SECRET_ACCESS_KEY=VALUE")
 	f.Text(&r.backup, "backup", "ID of the backup in the repository").Def("the newest")
+	f.Toggle(&r.isTrial, "trial", trialUsage)
 }
+
+const trialUsage = "Test the backups beside the living cluster: only read the repository, and let no task reach the outside"
 
 // request reads the recovery file, or the files that stand for it.
 func (r *rebuildFlags) request(s *command.Shell, keyFile string) (request volumespec.Rebuild, _ error) {
@@ -62,6 +68,7 @@ func (r *rebuildFlags) run(ctx context.Context, s *command.Shell, keyFile string
 		return err
 	}
 	request.Backup = r.backup
+	request.Trial = r.isTrial
 	request.ListenAddr = d.listen
 	request.AdvertiseAddr = d.advertise
 	api, err := connectToRestore(ctx, s, d, f)

@@ -37,12 +37,13 @@ type deployFlags struct {
 	images  imageFlags
 	wait    progress.WaitFlags
 
-	prune, plan, atomic   bool
-	resetReplicas, dryRun bool
-	message               string
-	format                string          // of the plan
-	mask                  specdiff.Masker // of the plan
-	services              []string        // the only ones to deploy
+	prune, plan, atomic          bool
+	resetReplicas, dryRun        bool
+	rehearse, allowsIncompatible bool
+	message                      string
+	format                       string          // of the plan
+	mask                         specdiff.Masker // of the plan
+	services                     []string        // the only ones to deploy
 
 	refusesService bool // as the name of a new stack
 
@@ -87,6 +88,7 @@ func deployCommand(s *command.Shell, d *deployFlags) *command.Command {
 	d.Toggle(&d.images.pull, "pull", "Also take the newest images for databases and for the bases of builds")
 	d.Toggle(&d.plan, "plan", "Preview the changes (same as 'shoal stack plan')")
 	d.Toggle(&d.dryRun, "dry-run", dryRunUsage)
+	d.addRehearsalFlags()
 	d.Text(&d.message, "message,m", messageUsage)
 	d.Toggle(&d.atomic, "atomic", "Roll back the whole stack if a service does not converge")
 	d.Find("atomic").Def("true")
@@ -130,7 +132,10 @@ func stackPlan(s *command.Shell) *command.Command {
 }
 
 func runStackDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name string) error {
-	d.plan = d.plan || d.dryRun
+	if d.plan && d.rehearse {
+		return errors.New("--plan starts nothing: to rehearse without a deploy, pass --rehearse --dry-run")
+	}
+	d.plan = d.plan || d.dryRun && !d.rehearse // a rehearsal needs the images
 	if d.prune && len(d.services) > 0 {
 		return errors.New("--prune would remove the services that --service leaves out: pass only one of them")
 	}
@@ -166,7 +171,10 @@ func runDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *dep
 	if err != nil {
 		return err
 	}
-	if d.plan {
+	if plan.Rehearsal != "" {
+		return finishRehearsed(ctx, s, api, d, request, plan)
+	}
+	if request.Plan {
 		err = showPlan(ctx, s, plan, d.mask, d.format)
 		if err == nil && format.Touches(plan) && !d.dryRun {
 			err = &command.ExitError{Code: CodeChanges}
@@ -189,15 +197,19 @@ func resend(ctx context.Context, write func(context.Context) (stackspec.Plan, er
 }
 
 func (d *deployFlags) request(s *command.Shell, spec stackspec.Spec) stackspec.Deploy {
-	request := stackspec.Deploy{Spec: spec, Plan: d.plan, Prune: d.prune, ResetReplicas: d.resetReplicas, Atomic: d.atomic, Timeout: d.wait.Timeout}
+	request := stackspec.Deploy{Spec: spec, Plan: d.plan || d.dryRun, Prune: d.prune, ResetReplicas: d.resetReplicas, Atomic: d.atomic, Timeout: d.wait.Timeout}
 	request.Message = d.message
 	request.Commit = d.commit
+	d.addRehearsal(&request)
 	d.addInputs(&request)
 	request.ProjectPaths = projectPaths(s, d)
 	return request
 }
 
 func postDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, request stackspec.Deploy) (plan stackspec.Plan, err error) {
+	if err := d.checkRehearses(ctx, api, name, request); err != nil {
+		return plan, err
+	}
 	send := func(ctx context.Context) (stackspec.Plan, error) { return api.DeployStack(ctx, name, request) }
 	plan, err = resend(ctx, send)
 	if ctx.Err() != nil && !d.plan {

@@ -26,6 +26,7 @@ func newOverrideFlags() *deployFlags {
 	d := &deployFlags{Flags: &command.Flags{}}
 	d.compose.ageKey = AddAgeKeyFlag(d.Flags)
 	d.Toggle(&d.dryRun, "dry-run", dryRunUsage)
+	d.addRehearsalFlags()
 	d.wait.Add(d.Flags)
 	return d
 }
@@ -122,8 +123,9 @@ func deployOverrides(ctx context.Context, s *command.Shell, api *client.Client, 
 	if err != nil {
 		return err
 	}
-	d.plan = d.dryRun
+	d.plan = d.dryRun && !d.rehearse
 	d.source = deploy.Source
+	d.stored = &stored
 	if !d.plan {
 		s.AnnounceCluster()
 	}
@@ -131,7 +133,8 @@ func deployOverrides(ctx context.Context, s *command.Shell, api *client.Client, 
 		fmt.Fprintln(s.Err, note)
 	}
 	s.Warn(deploy.Warnings)
-	deploy.Request.Plan = d.plan
+	deploy.Request.Plan = d.dryRun
+	d.addRehearsal(&deploy.Request)
 	deploy.Request.Timeout = d.wait.Timeout
 	return runDeploy(ctx, s, api, d, name, deploy.Request)
 }

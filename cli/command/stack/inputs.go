@@ -59,6 +59,7 @@ func loadProject(ctx context.Context, s *command.Shell, d *deployFlags, options 
 	}
 	options.IsSource = s.IsSource
 	if d.stored != nil {
+		options.HasCloneJobs = true
 		options.Stored = d.stored.Inputs
 		options.IsStoredByOthers = d.stored.IsFromOthers
 	}

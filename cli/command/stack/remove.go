@@ -152,7 +152,11 @@ func printRemoved(s *command.Shell, verb string, had stackspec.Stack, volumes []
 		}
 	}
 	for _, name := range had.GeneratedSecrets {
-		fmt.Fprintln(s.Out, "Keeping generated secret", name, "for the stack's data")
+		if had.Clone != nil && len(volumes) > 0 { // it is a copy of the source's
+			fmt.Fprintln(s.Out, verb, "secret", name)
+		} else {
+			fmt.Fprintln(s.Out, "Keeping generated secret", name, "for the stack's data")
+		}
 	}
 	for _, volume := range volumes {
 		if volume.Kept != "" {

@@ -21,6 +21,7 @@ type result struct {
 	Converged bool   // false with --detach
 	Error     string `json:",omitempty"`
 	Endpoints []endpoint
+	Rehearsed *stackspec.Rehearsal `json:",omitempty"`
 
 	mayHavePorts bool // they are checked even if nothing is shown
 }

@@ -24,7 +24,7 @@ func Command(s *command.Shell) *command.Command {
 		Commands: []*command.Command{
 			stackDeploy(s), stackPlan(s), stackList(s), stackPs(s), stackServices(s), stackConfig(s), stackRemove(s), stackLogs(s),
 			stackHistory(s), stackDiff(s), stackRollback(s), stackGet(s), stackImport(s), stackExport(s), stackRestart(s),
-			stackPromote(s), stackAbort(s), stackStop(s), stackStart(s), stackSchema(s),
+			stackPromote(s), stackAbort(s), stackStop(s), stackStart(s), stackClone(s), stackOpen(s), stackSchema(s),
 		},
 	}
 }

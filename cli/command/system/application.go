@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
@@ -159,11 +160,17 @@ func (x index) ownerOf(problem api.Problem, services []api.Service) *application
 
 func (a *application) setStack(stack stackspec.Stack) {
 	a.State = string(stack.Phase)
-	if stack.Revision == 0 {
+	switch {
+	case stack.Clone != nil:
+		a.Source = format.CloneOrigin(*stack.Clone, time.Now())
+	case stack.Revision == 0:
 		a.Source = "docker stack deploy"
+	default:
+		a.Source = "shoal deploy"
+	}
+	if stack.Revision == 0 {
 		return
 	}
-	a.Source = "shoal deploy"
 	a.Version = fmt.Sprint("revision ", stack.Revision)
 	if commit := stack.Commit.Short(); commit != "" {
 		a.Version += " (" + commit + ")"

@@ -20,6 +20,7 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/cli/load/build"
+	"shoal/cli/load/extension"
 	"shoal/cli/load/problem"
 )
 
@@ -53,6 +54,8 @@ type Options struct {
 	Replays bool
 	// IsSource means that the files are a commit of a Git source, which chooses its own compose files and profiles.
 	IsSource bool
+	// HasCloneJobs adds the jobs of the profiles for clones to the spec, for a cluster that stores them.
+	HasCloneJobs bool
 	// RefusesOverride keeps an override file from being read without being named.
 	RefusesOverride bool
 	// TrustsCheckout accepts changes from env files and secret files that the stack has never been deployed with.
@@ -135,7 +138,9 @@ func loadRemembered(ctx context.Context, o Options) (*Project, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := in.project(ctx, newScan(in), o.Stack)
+	s := newScan(in)
+	s.hasCloneJobs = o.HasCloneJobs
+	p, err := in.project(ctx, s, o.Stack)
 	if names := in.memory.superseded(); len(names) > 0 { // an env_file shows that only after the interpolation
 		o.Stored = in.memory.withoutOverrides(names)
 		return loadRemembered(ctx, o)
@@ -215,9 +220,13 @@ func (in *input) load(ctx context.Context, s *scan, stack string) (*Project, err
 		return nil, err
 	}
 	c.addJobs()
+	if s.hasCloneJobs {
+		c.addCloneJobs()
+	}
 	cluster := c.clusterContext()
 	c.variableSecrets = map[string][]byte{}
 	spec := c.spec()
+	extension.Read(extension.Rehearse(&spec.Rehearse), extension.New(resolver{c}, nil, c.model))
 	c.refuseDotEnvReaders()
 	c.refuseUnset()
 	if err := cmp.Or(c.expanded.err(), s.report.err()); err != nil {

@@ -36,6 +36,7 @@ type converter struct {
 	shipped      []swarm.SecretSpec             // archives of bind mounts
 	volumeLabels map[string]map[string]string   // by volume key: the mount labels from x-volume
 	awaited      map[string]bool                // services that others wait for to complete
+	cloneJobs    map[string]string              // the profile of each job that runs only in clones
 	sidecars     map[string][]string            // by the service whose tasks they run in
 	hookPaths    map[string]path                // of pre_start hooks, keyed as in paths
 	portCount    uint64                         // of all services so far, with ranges expanded
@@ -77,7 +78,7 @@ func (c *converter) spec() (s stackspec.Spec) {
 	c.links()
 	c.findAwaited()
 	s.Claims = c.volumeExtensions()
-	if len(c.p.Services) == 0 {
+	if len(c.p.Services) == len(c.cloneJobs) {
 		c.fail("services", "no services to deploy%s", disabled(c.p))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.p.Services)) {
@@ -164,6 +165,9 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 	maps.Copy(labels, c.labelled(deploy.Labels))
 	if labels[stackspec.ImageLabel] == "" { // a file that was written has it, if the image is pinned
 		labels[stackspec.ImageLabel] = image
+	}
+	if profile := c.cloneJobs[key]; profile != "" {
+		labels[stackspec.ProfileLabel] = profile
 	}
 	ports := c.ports(p, s)
 	endpoint, bound := c.endpoint(p, deploy.EndpointMode, ports)

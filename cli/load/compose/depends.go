@@ -45,8 +45,10 @@ func (c *converter) dependencies(p path, s types.ServiceConfig) (out []api.Depen
 	on := c.taskDependencies(s.Name)
 	for _, name := range slices.Sorted(maps.Keys(on)) {
 		d, at := on[name], p.next("depends_on", name)
-		if _, ok := c.p.Services[name]; !ok {
+		runsApart := c.cloneJobs[name] != "" && c.cloneJobs[name] != c.cloneJobs[s.Name]
+		if _, ok := c.p.Services[name]; !ok || runsApart {
 			_, off := c.p.DisabledServices[name]
+			off = off || runsApart
 			switch {
 			case off && d.Required:
 				c.fail(at, "service %s is disabled: enable one of its profiles with --profile, or set required: false", name)

@@ -89,7 +89,7 @@ func (c *converter) updates(p path, u *types.UpdateConfig, actions ...string) *s
 	}
 }
 
-const neverDone = `another service waits for this one to complete, but it always restarts: set restart to "no" or on-failure`
+const neverDone = `a clone or another service waits for this one to complete, but it always restarts: set restart to "no" or on-failure`
 
 func (c *converter) restart(p path, s types.ServiceConfig, d *types.DeployConfig) *swarm.RestartPolicy {
 	if r := d.RestartPolicy; r != nil {
@@ -134,9 +134,12 @@ func (c *converter) runOnce() (names []string) {
 	return names
 }
 
-// findAwaited finds the services that others wait for to complete. They become jobs.
+// findAwaited finds the services that a clone or another service waits for to complete. They become jobs.
 func (c *converter) findAwaited() {
 	c.awaited = map[string]bool{}
+	for key := range c.cloneJobs {
+		c.awaited[key] = true
+	}
 	for _, s := range c.p.Services {
 		for name, d := range s.DependsOn {
 			if d.Condition == api.Completed {

@@ -39,6 +39,7 @@ func newExtensionTable() (t extensionTable) {
 	t.add(at("volumes", anyName), new(extension.Volume).Keys())
 	t.add(at("secrets", anyName), extension.Secret(new(bool)))
 	t.add("", extension.Context(new(string)))
+	t.add("", extension.Rehearse(new(bool)))
 	t.add("", extension.Connect(new([]string)))
 	t.add("", extension.ShippedFiles(new(string)))
 	t.add("", []extension.Key{{Name: "x-route-options"}})
@@ -111,6 +112,9 @@ func (t extensionTable) suggest(p path, key string) string {
 	})
 	if best.parent == here {
 		return strconv.Quote(best.name)
+	}
+	if best.parent == "" {
+		return best.name + " at the top level"
 	}
 	home := best.parent.next(best.name).parts()
 	if given := p.parts(); len(given) > 1 && here.parts()[0] == home[0] {

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"shoal/api/stackspec"
 )
 
 // ErrNoProfileService means that the working directory has no files of the stack, or that no profile in them disables the service.
@@ -73,4 +75,27 @@ func (in *input) checkProfiles(o Options) error {
 		}
 	}
 	return nil
+}
+
+// addCloneJobs enables the jobs of the profiles for clones, to be stored. They are ordinary services only if the user has
+// named one of their profiles: "*" must not run a job that masks data on the original.
+func (c *converter) addCloneJobs() {
+	isNamed := func(profile string) bool { return slices.Contains(c.in.profiles, profile) }
+	for key, s := range c.p.AllServices() {
+		isOfClone := slices.Contains(s.Profiles, stackspec.ProfileClone)
+		isOfRehearsal := slices.Contains(s.Profiles, stackspec.ProfileRehearsal)
+		switch {
+		case !isOfClone && !isOfRehearsal, slices.ContainsFunc(s.Profiles, isNamed):
+			continue
+		case isOfClone && isOfRehearsal:
+			c.fail(c.pathOf(key).next("profiles"), "a job either prepares a clone or tests a rehearsal: define one for each profile")
+		case isOfClone:
+			put(&c.cloneJobs, key, stackspec.ProfileClone)
+		default:
+			put(&c.cloneJobs, key, stackspec.ProfileRehearsal)
+		}
+		put(&c.p.Services, key, s)
+		delete(c.p.DisabledServices, key)
+		delete(c.p.Jobs, key) // a clone starts it, whatever its triggers are
+	}
 }

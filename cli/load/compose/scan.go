@@ -41,9 +41,10 @@ type scan struct {
 	ports  int
 	open   []string // the files that are being included
 
-	defaultName string // of a stack that nothing names
-	expanded    expansion
-	extensions  extensionTable
+	defaultName  string // of a stack that nothing names
+	hasCloneJobs bool   // see Options
+	expanded     expansion
+	extensions   extensionTable
 }
 
 func newScan(in *input) *scan {

@@ -110,7 +110,7 @@ func addExtensions(root *extension.Schema) {
 
 	// Other top-level keys hold the user's anchors under any name, so they are not checked for typos.
 	topLevel := slices.Concat(
-		extension.Connect(new([]string)), extension.ShippedFiles(new(string)),
+		extension.Connect(new([]string)), extension.ShippedFiles(new(string)), extension.Rehearse(new(bool)),
 		extension.RouteOptions(new([]ingress.SharedOptions), extension.Scope{}),
 	)
 	for _, k := range topLevel {

@@ -22,6 +22,9 @@ func Write(ctx context.Context, to io.Writer, stack string, spec stackspec.Spec)
 	if err != nil {
 		return nil, err
 	}
+	if spec.Rehearse {
+		file = append(file, "x-rehearse: true\n"...)
+	}
 	if lost, err = compare(ctx, file, stack, spec); err != nil {
 		return nil, err
 	}
@@ -48,7 +51,7 @@ func compare(ctx context.Context, file []byte, stack string, spec stackspec.Spec
 	if err != nil {
 		return nil, fmt.Errorf("the stack cannot be written as a compose file: %w", err)
 	}
-	for _, s := range spec.Services {
+	for _, s := range spec.AllServices() {
 		i := slices.IndexFunc(p.Spec.Services, func(o stackspec.Service) bool { return o.Name == s.Name })
 		if i < 0 {
 			lost = append(lost, "service "+s.Name)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,7 +46,7 @@ func TestReferencePage(t *testing.T) {
 }
 
 func topLevelKeys() []Key {
-	return append(Context(new(string)), RouteOptions(new([]ingress.SharedOptions), Scope{})...)
+	return slices.Concat(Context(new(string)), Rehearse(new(bool)), RouteOptions(new([]ingress.SharedOptions), Scope{}))
 }
 
 type reference struct {

@@ -97,6 +97,11 @@ func Context(name *string) []Key {
 	return []Key{key("x-context", "Name of the cluster to deploy to, from 'shoal context ls'", text(name))}
 }
 
+// Rehearse declares x-rehearse, at the top level.
+func Rehearse(isOn *bool) []Key {
+	return []Key{key("x-rehearse", "Test on a clone each deploy that can convert data, and each automatic one", boolean(isOn))}
+}
+
 // RebalanceUsage is the help of --rebalance, for a service or the cluster.
 const RebalanceUsage = "Rebalancing policy: move tasks automatically, only report imbalance, or do nothing"
 

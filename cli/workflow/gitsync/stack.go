@@ -73,6 +73,7 @@ func (p *poll) readStack(ctx context.Context, d *digester) error {
 		return err
 	}
 	options.Stored = stored.Inputs
+	options.HasCloneJobs = err == nil
 	options.IsSource = true
 	p.followsFiles = stored.Inputs != nil && !p.source.Adopts()
 	project, err := compose.Load(ctx, options)

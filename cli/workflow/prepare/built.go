@@ -46,7 +46,7 @@ func KeepBuilt(ctx context.Context, api *client.Client, built map[string]bool, s
 			return err
 		}
 		if running.Spec.Run == nil || running.Spec.Run.ImageID == "" || running.Spec.TaskTemplate.ContainerSpec == nil {
-			if isRequired {
+			if isRequired && service.Labels[stackspec.ProfileLabel] == "" { // the managers keep that of a job for clones
 				return fmt.Errorf("service %s has no built image to keep: set image to one that you have pushed, or omit --no-build", service.Name)
 			}
 			continue

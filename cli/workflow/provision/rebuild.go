@@ -3,6 +3,7 @@ package provision
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,6 +25,8 @@ type Source struct {
 	recovery.File
 	// Backup is the ID of a backup of the state, or empty for the newest.
 	Backup string
+	// IsTrial leaves the cluster of the backups, and the contexts that reach it, alone.
+	IsTrial bool
 }
 
 // Rebuild is Create for a cluster that has lost its hosts. It restores the state, the images and the volumes.
@@ -55,7 +58,11 @@ func Rebuild(ctx context.Context, s *command.Shell, setup Setup, source Source, 
 	if err := f.prepare(ctx); err != nil || r.DryRun {
 		return err
 	}
-	for _, step := range []func(context.Context) error{f.apply, f.moveContext, f.configure, f.replaceLostNodes, f.restoreData} {
+	steps := []func(context.Context) error{f.apply, f.moveContext, f.configure, f.replaceLostNodes, f.restoreData}
+	if source.IsTrial {
+		steps = []func(context.Context) error{f.apply, f.replaceLostNodes, f.restoreData}
+	}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return stopped(ctx, err)
 		}
@@ -68,6 +75,9 @@ func Rebuild(ctx context.Context, s *command.Shell, setup Setup, source Source, 
 func (f *formation) searchOldManagers(ctx context.Context) (result func() error) {
 	var search errgroup.Group
 	search.Go(func() error {
+		if f.source.IsTrial {
+			return nil
+		}
 		address, err := f.shell.FindManagerOf(ctx, f.source.Cluster)
 		if address != "" {
 			return fmt.Errorf("%s: %s", address, stillManages)
@@ -91,7 +101,11 @@ func (f *formation) findEarlierRebuild(ctx context.Context) error {
 		version, err := h.api.Version(ctx)
 		if err != nil || version.Role != swarm.NodeRoleManager {
 			const text = "is still a node of this cluster, and may have newer data than the backups: omit it, so that it reconnects with its volumes"
-			refusals = append(refusals, plan.Problem{Host: h.Name, Text: text})
+			refusal := plan.Problem{Host: h.Name, Text: text}
+			if f.source.IsTrial {
+				refusal.Text = errOtherPurpose.Error()
+			}
+			refusals = append(refusals, refusal)
 			continue
 		}
 		isRebuilt, err := f.resume(ctx, h)
@@ -99,7 +113,10 @@ func (f *formation) findEarlierRebuild(ctx context.Context) error {
 			return nil
 		}
 		refusal := plan.Problem{Host: h.Name, Text: stillManages}
-		if err != nil {
+		switch {
+		case errors.Is(err, errOtherPurpose):
+			refusal.Text = err.Error()
+		case err != nil:
 			refusal.Text = "is a manager of this cluster, which does not respond: " + err.Error()
 		}
 		refusals = append(refusals, refusal)
@@ -109,6 +126,8 @@ func (f *formation) findEarlierRebuild(ctx context.Context) error {
 	}
 	return refuse(append(problems, refusals...))
 }
+
+var errOtherPurpose = errors.New("cannot be in both a trial and the real cluster: choose another host, or reinstall one that has had a trial")
 
 // resume continues with the cluster of a manager if that was rebuilt on it, or is being rebuilt.
 func (f *formation) resume(ctx context.Context, h *host) (isRebuilt bool, _ error) {
@@ -121,6 +140,9 @@ func (f *formation) resume(ctx context.Context, h *host) (isRebuilt bool, _ erro
 		return false, err
 	}
 	hasReplaced := slices.ContainsFunc(members, func(m plan.Member) bool { return m.Labels[constraint.ReplacesLabel] != "" })
+	if isTrial := cluster.TrialRebuild != nil; isTrial != f.source.IsTrial {
+		return false, errOtherPurpose
+	}
 	if !cluster.Rebuilding && !hasReplaced {
 		return false, nil
 	}
@@ -140,6 +162,9 @@ func (f *formation) restoreState(ctx context.Context, h *host) error {
 	args := []string{"restore", "--from", "-", "--advertise-addr", p.Addr.String(), "--output", "json"}
 	if f.source.Backup != "" {
 		args = append(args, "--backup", f.source.Backup)
+	}
+	if f.source.IsTrial {
+		args = append(args, "--trial")
 	}
 	out, err := h.session.Run(ctx, "printf '%s' "+shellword.Quote(string(file))+" | "+h.shoal(args...))
 	if err != nil {

@@ -32,11 +32,18 @@ func (f *formation) reportRebuild(ctx context.Context) error {
 	if diagnosis != nil && !errors.Is(diagnosis, errDiagnosis) {
 		return diagnosis
 	}
-	if err := errors.Join(f.printDNS(ctx), f.printSuspension(ctx)); err != nil {
+	success := "The cluster is rebuilt, and its services are running. The recovery file stays valid."
+	if f.source.IsTrial {
+		success = "The trial has succeeded: its services are running on the restored data."
+		err = f.printTrial(ctx)
+	} else {
+		err = errors.Join(f.printDNS(ctx), f.printSuspension(ctx))
+	}
+	if err != nil {
 		return err
 	}
 	if f.failedRestores == nil && len(down) == 0 {
-		fmt.Fprintln(f.shell.Out, "\nThe cluster is rebuilt, and its services are running. The recovery file stays valid.")
+		fmt.Fprintln(f.shell.Out, "\n"+success)
 		return diagnosis
 	}
 	fmt.Fprintln(f.shell.Out, "\nMissing:")
@@ -157,6 +164,18 @@ func (f *formation) printDNS(ctx context.Context) error {
 	if len(names) > 0 && len(addresses) > 0 {
 		fmt.Fprintf(f.shell.Out, "\nPoint these names to %s in DNS:\n  %s\n", strings.Join(addresses, ", "), strings.Join(slices.Compact(names), "\n  "))
 	}
+	return nil
+}
+
+func (f *formation) printTrial(ctx context.Context) error {
+	cluster, err := f.manager.InspectSwarm(ctx)
+	if err != nil {
+		return err
+	}
+	if trial := cluster.TrialRebuild; trial != nil && len(trial.LeftOut) > 0 {
+		fmt.Fprintf(f.shell.Out, "\nLeft out of the trial:\n  %s\n", strings.Join(trial.LeftOut, "\n  "))
+	}
+	fmt.Fprintf(f.shell.Out, "\nExamine the trial with 'shoal --host %s ls'. Its hosts have your data and secrets, so destroy them afterwards.\n", f.firstManager().session.URL())
 	return nil
 }
 

@@ -31,7 +31,11 @@ func (f *formation) printPlan() {
 	}
 	if f.source != nil {
 		fmt.Fprintf(out, "  Restore the state, images and volumes of cluster %s from %s\n", f.source.Cluster, f.source.Repository)
-		fmt.Fprintln(out, "  Remove its nodes that do not reconnect, and give their labels to these hosts")
+		oldNodes := "Remove its nodes that do not reconnect, and give their labels to these hosts"
+		if f.source.IsTrial {
+			oldNodes = "Give these hosts the labels of its nodes, but change neither that cluster nor the repository"
+		}
+		fmt.Fprintln(out, "  "+oldNodes)
 	} else if f.manager == nil {
 		fmt.Fprintf(out, "  Encryption of traffic between nodes: %s\n", f.encryption())
 		fmt.Fprintf(out, "  Address pools: %s for networks, %s for the routing mesh\n", f.pools.Networks, f.pools.Mesh)

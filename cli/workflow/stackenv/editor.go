@@ -12,7 +12,7 @@ type Editor struct{ Loader Loader }
 
 // Prepare implements pages.VariableEditor.
 func (e Editor) Prepare(ctx context.Context, api *client.Client, edit stackvars.Edit) (stackvars.Deploy, error) {
-	change := Change(edit)
+	change := Change{Stack: edit.Stack, Service: edit.Service, Stored: edit.Stored, Values: edit.Values}
 	d, err := Prepare(ctx, api, e.Loader, change)
 	return stackvars.Deploy{Request: d.Request, Notes: d.Notes, Warnings: d.Warnings, Mask: change.mask()}, err
 }

@@ -27,6 +27,9 @@ func (l LocalLoader) Load(ctx context.Context, c Change) (Deploy, error) {
 	// No path is OnNode: a replay brings no files, wherever it runs.
 	d := Deploy{Request: stackspec.Deploy{Spec: p.Spec, ProjectPaths: p.DataPaths}, Built: prepare.BuiltNames(p, true), Source: p}
 	prepare.AddInputs(&d.Request, p)
+	if c.IsForClone {
+		return d, nil
+	}
 	for _, name := range c.names() {
 		if err := c.checkEffect(p, name); err != nil {
 			return Deploy{}, err
@@ -55,7 +58,7 @@ func (l LocalLoader) load(ctx context.Context, c Change) (*compose.Project, erro
 				inputs = compose.WithOverride(inputs, name, value)
 			}
 		}
-		return compose.Load(ctx, compose.Options{Stack: c.Stack, Env: shell, Stored: &inputs, Replays: true, Decrypt: l.Decrypt})
+		return compose.Load(ctx, compose.Options{Stack: c.Stack, Env: shell, Stored: &inputs, Replays: true, HasCloneJobs: true, Decrypt: l.Decrypt})
 	}
 	p, err := with(func(string) bool { return false })
 	isVersion := func(name string) bool { return c.Values[name] != nil && p.SelectsImage(name) }

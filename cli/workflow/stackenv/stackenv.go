@@ -29,6 +29,8 @@ type Change struct {
 	Stored stackspec.StoredInputs
 	// Values are the new ones by name. nil unsets a variable.
 	Values map[string]*string
+	// IsForClone means that Values are those of a clone of the stack. The files need not use them.
+	IsForClone bool
 }
 
 // Deploy applies a change.

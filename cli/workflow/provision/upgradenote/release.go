@@ -56,6 +56,8 @@ func from120() []note {
 		{fromThenOn, always, "A deploy without `-c`, `--env-file` or `--profile` uses those of the last one, and variables from the shell " +
 			"stay until `shoal env unset`. It removes the services that have left the files; a script that deploys a part of a stack " +
 			"needs `--prune=false`. Deploy each stack once with all its variables, so that it stores them."},
+		{fromThenOn, always, "The compose profiles `clone` and `rehearsal` mark [jobs for clones](clones.md), which `--profile '*'` does " +
+			"not start. Rename such a profile if it has another purpose."},
 		{fromThenOn, always, "A pipeline that writes env files or the files of secrets into a fresh checkout needs " +
 			"[`--trust-checkout`](variables.md#other-checkouts) to change their values."},
 		{fromThenOn, always, "A [short service name](concepts.md) no longer selects a stack only because it has the same services. " +
