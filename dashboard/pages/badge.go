@@ -74,7 +74,7 @@ func badgeOf(state string) badge {
 	switch state {
 	case "deployed", "succeeded", "ready", "active", "ok":
 		return badge{state, good}
-	case "deploying", "removing", "running", "queued", "collecting", "stopping", "deleting", "uninstalling",
+	case "deploying", "cloning", "removing", "running", "queued", "collecting", "stopping", "deleting", "uninstalling",
 		"pending-install", "pending-upgrade", "pending-rollback":
 		return badge{state, busy}
 	case "rolling back", "rolled back", "missed", "limited", "warn":

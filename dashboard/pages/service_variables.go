@@ -97,6 +97,9 @@ func editStoredVariables(ctx context.Context, r request, service api.Service, st
 	case !deploy.Request.Plan && !plan.Changed:
 		done.Message = "Stored the variables of " + edit.Stack + ". No service changes."
 		return done, nil
+	case plan.Rehearsal != "":
+		done.Message = "Rehearsing the change on a clone of " + edit.Stack + ". Its timeline shows the result."
+		return done, nil
 	case !deploy.Request.Plan:
 		done.Message = fmt.Sprintf("Deploying revision %d of %s.", plan.Revision, edit.Stack)
 		return done, nil

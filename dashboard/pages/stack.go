@@ -39,7 +39,7 @@ func stacksPage(ctx context.Context, r request) (page, error) {
 		return row
 	}
 	rows := newList(r, mapped(stacks, withProblems), func(s stackRow) []string { return []string{s.Name, string(s.Phase)} })
-	return page{Title: "Stacks", Template: "stacks", Data: rows}, err
+	return page{Title: "Stacks", Template: "stacks", Data: rows, Actions: []action{addSourceAction(r)}}, err
 }
 
 type stackData struct {
@@ -59,6 +59,7 @@ func stackPage(ctx context.Context, r request) (page, error) {
 	o, errOverview := r.Client.Overview(ctx, overview.Query{Stack: stack.Name})
 	err = cmp.Or(errSource, errRelease, errOverview)
 	var facts factList
+	facts.addClone(stack.Clone)
 	facts.addGitSource(source)
 	facts.add("Networks", stack.Networks...)
 	facts.add("Secrets", stack.Secrets...)
@@ -69,6 +70,7 @@ func stackPage(ctx context.Context, r request) (page, error) {
 	pg.Script = "charts"
 	allowed := r.Identity.CanDeploy(stack.Name)
 	pg.Actions = rolloutActions("stack", stack.Name, allowed, o.Services...)
+	pg.Actions = append(pg.Actions, cloneAction(r, stack))
 	pg.Actions = append(pg.Actions, lifecycleActions(r, stack.Name, stack.Phase, source, isRelease)...)
 	mayRollBack := stack.Revision > 0 && stack.Phase != stackspec.RollingBack // which would return to the bad revision
 	if err != nil || !mayRollBack {

@@ -54,7 +54,7 @@ func newTimelineEntry(e timeline.Entry) timelineEntry {
 		entry.Tone = busy
 	}
 	switch {
-	case e.Stack == "":
+	case e.Stack == "", e.Kind == timeline.Rehearsal: // its logs are among its details
 	case isRevision:
 		entry.Link = link{Text: "Changes", URL: objectPath("stacks", e.Stack, "history") + "?revision=" + strconv.FormatUint(e.Revision, 10)}
 	case e.Severity != timeline.Info:

@@ -60,6 +60,7 @@ func TestDashboard(t *testing.T) {
 		{"edit a service", s.editService},
 		{"read the logs of a stack", s.readStackLogs},
 		{"look back", s.lookBack},
+		{"clone a stack, and read a rehearsal", s.cloneAndRehearse},
 		{"manage secrets, tokens and notifications", s.manageSettings},
 		{"back up, drill and restore", s.backUpAndRestore},
 		{"take a stack offline", s.takeOffline},
