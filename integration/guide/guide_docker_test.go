@@ -37,8 +37,25 @@ func TestGuides(t *testing.T) {
 	s.AwaitReady(t, first, 3)
 
 	t.Run("CI", func(t *testing.T) { NewReader(t, s).Follow(t, "docs/guides/ci.md") })
-	t.Run("Helm", func(t *testing.T) { NewReader(t, s).Follow(t, "docs/guides/helm.md") })
-	t.Run("OnCall", func(t *testing.T) { followOnCall(t, s, "docs/guides/on-call.md") })
+	t.Run("Staging", func(t *testing.T) { onLaptop(t, s).Follow(t, "docs/guides/staging.md") })
+	t.Run("Helm", func(t *testing.T) {
+		tiertest.FullOnly(t)
+		NewReader(t, s).Follow(t, "docs/guides/helm.md")
+	})
+	t.Run("OnCall", func(t *testing.T) {
+		tiertest.FullOnly(t)
+		followOnCall(t, s, "docs/guides/on-call.md")
+	})
+	t.Run("PostgresUpgrade", func(t *testing.T) {
+		tiertest.FullOnly(t)
+		newer := debian.PostgreSQL()
+		newer.Suite = "trixie"
+		StandIn(t, s, "postgres:trixie", newer)
+		StandIn(t, s, "postgres:15", debian.PostgreSQL())
+		r := onLaptop(t, s)
+		r.Replace["postgres:17"] = "postgres:trixie"
+		r.Follow(t, "docs/guides/postgres-upgrade.md")
+	})
 	url, bucket := s.StartS3(t) // it must outlast the guide that stores the repository
 	t.Run("PostgresAndHosts", func(t *testing.T) {
 		tiertest.FullOnly(t)
@@ -66,6 +83,14 @@ func TestGuides(t *testing.T) {
 		r.Setup["h1#"] = "export DOCKER_BUILDKIT=0 DOCKER_HOST=unix://" + first.DockerSocket() + " SHOAL_HOST=unix://" + first.ShoalSocket() + "\n"
 		r.Follow(t, "docs/guides/postgres-ha.md")
 	})
+}
+
+// onLaptop returns a reader whose prompt laptop$ reaches the cluster.
+func onLaptop(t *testing.T, s *harness.Site) *Reader {
+	t.Helper()
+	r := NewReader(t, s)
+	r.Setup["laptop$"] = "export SHOAL_HOST=unix://" + s.Host(1).ShoalSocket() + "\n"
+	return r
 }
 
 // rebootOnSSH gives the client an ssh command that has the test restart the host.

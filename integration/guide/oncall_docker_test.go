@@ -31,10 +31,9 @@ secrets:
 
 // followOnCall runs the application that the guide assumes, and loses a file and a table after their backups.
 func followOnCall(t *testing.T, s *harness.Site, page string) {
-	r := NewReader(t, s)
+	r := onLaptop(t, s)
 	r.Replace["shop"] = "store"     // another guide has left a volume of the stack shop
 	r.Replace["offsite"] = "nearby" // and another will store its own repository
-	r.Setup["laptop$"] = "export SHOAL_HOST=unix://" + s.Host(1).ShoalSocket() + "\n"
 	r.Save(t, "compose.yaml", r.expand(onCallCompose))
 	run := func(command string, output ...string) {
 		t.Helper()

@@ -81,6 +81,13 @@ func actions() []action {
 		{name: "unmount", params: "VOLUME", weight: 8, fits: onDisk, run: (*cluster).unmountDisk},
 		{name: "repair-hosts", weight: 4, run: func(c *cluster, _ []string) { c.repairHosts() }},
 
+		{name: "clone", params: "DETACH", weight: 4, run: onClone("clone app")},
+		{name: "deploy-clone", params: "EDIT WORKLOAD DETACH", weight: 3, after: "clone", run: (*cluster).deployClone},
+		{name: "roll-back-clone", weight: 1, after: "deploy-clone", run: onClone("rollback --with-data")},
+		{name: "remove-clone", params: "DETACH", weight: 2, after: "clone", run: onClone("stack rm --volumes")},
+		{name: "rehearse", params: "EDIT WORKLOAD DETACH", weight: 2, run: (*cluster).rehearse},
+		{name: "expect-clone-starts", params: "REPLICAS", run: (*cluster).expectCloneStarts},
+
 		{name: "add-managers", weight: 1, run: func(c *cluster, _ []string) { c.addManagers() }},
 		{name: "kill-leader", params: "DURATION", weight: 4, run: (*cluster).killLeader},
 		{name: "backup-cluster", weight: 1, run: (*cluster).backupCluster},

@@ -17,6 +17,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"google.golang.org/grpc/test/bufconn"
 
+	"shoal/api/stackspec"
 	"shoal/worker/engine"
 	"shoal/worker/engine/enginetest"
 	"shoal/worker/volume"
@@ -192,6 +193,10 @@ func (d *dockerd) Start(ctx context.Context, id string) error {
 	d.detailsOf(id).startedAt.Store(new(time.Now()))
 	w := &writer{name: spec.Name, host: d.host, dataset: env(spec, "DATASET"), file: file}
 	w.running = func() bool { return d.isRunning(id) }
+	if spec.Config.Labels[stackspec.CloneLabel] != "" {
+		d.ledger.startInClone(w)
+		return nil
+	}
 	if env(spec, "JOB") != "" {
 		w.exitAt = time.Now().Add(jobTime)
 	}

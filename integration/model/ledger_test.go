@@ -98,12 +98,13 @@ type branch struct {
 type ledger struct {
 	*report
 
-	mu        sync.Mutex
-	parents   []record // by record
-	writtenAt map[record]time.Time
-	branches  map[record]*branch
-	datasets  map[string]*dataset
-	writers   []*writer
+	mu          sync.Mutex
+	parents     []record // by record
+	writtenAt   map[record]time.Time
+	branches    map[record]*branch
+	datasets    map[string]*dataset
+	writers     []*writer
+	cloneStarts int
 }
 
 func newLedger(r *report) *ledger {

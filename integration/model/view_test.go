@@ -42,8 +42,9 @@ func (c *cluster) look() *view {
 		return nil
 	}
 	v.deploying = slices.ContainsFunc(stacks, func(s stackspec.Stack) bool {
-		return s.Phase == stackspec.Deploying || s.Phase == stackspec.RollingBack
+		return s.Clone == nil && (s.Phase == stackspec.Deploying || s.Phase == stackspec.RollingBack)
 	})
+	v.removeClones()
 	return &v
 }
 

@@ -18,6 +18,7 @@ import (
 	"shoal/api/notify"
 	"shoal/integration/harness"
 	"shoal/internal/backoff"
+	"shoal/internal/test/tiertest"
 )
 
 const guardedFile = `
@@ -41,6 +42,7 @@ type guardCase struct {
 	options, mounts, deploy, ports string // parts of guardedFile
 	updatesService                 bool
 	hasClients                     bool
+	isInShortRun                   bool
 	// failure is part of the error, or "" if the release is good.
 	failure string
 	problem notify.Kind
@@ -48,9 +50,9 @@ type guardCase struct {
 
 // Package release has the whole table in virtual time. These cases need the nodes' and the proxies' part of it.
 var guardCases = map[string]guardCase{
-	"errors":    {from: "good", to: "errors", deploy: "update_config: {delay: 1s}", updatesService: true, failure: "GET errors.test/ gets the status 500"},
+	"errors":    {from: "good", to: "errors", deploy: "update_config: {delay: 1s}", updatesService: true, isInShortRun: true, failure: "GET errors.test/ gets the status 500"},
 	"hang":      {from: "good", to: "hang", options: ",port_check=10s", failure: "GET hang.test/ gets no response"},
-	"bluegreen": {from: "good", to: "checkout", deploy: "update_config: {x-blue-green: {}}", hasClients: true, failure: "requests failed"},
+	"bluegreen": {from: "good", to: "checkout", deploy: "update_config: {x-blue-green: {}}", hasClients: true, isInShortRun: true, failure: "requests failed"},
 	"port":      {from: "good", to: "local-port", ports: `"19000:9000"`, failure: "stop publishing the port"},
 	"replicas":  {from: "good", to: "better", mounts: `, "data:/data"`, deploy: "replicas: 2"},
 	"warmup":    {from: "initialize", to: "warm-up", mounts: `, "data:/data"`},
@@ -61,6 +63,9 @@ var guardCases = map[string]guardCase{
 func (s *site) checkGuards(t *testing.T) {
 	var cases sync.WaitGroup
 	for name, c := range guardCases {
+		if !c.isInShortRun && !tiertest.Full() {
+			continue
+		}
 		cases.Go(func() {
 			t.Run(name, func(t *testing.T) {
 				guarded := &stack{site: s, name: name, dir: t.TempDir(), client: newClient(0)}

@@ -36,6 +36,7 @@ var journeySteps = []struct {
 	{name: "Deploy", take: (*journey).deploy},
 	{name: "Capture", take: (*journey).capture, minHosts: 3},
 	{name: "ScaleDatabase", take: (*journey).scaleDatabase},
+	{name: "Rehearse", take: (*journey).rehearse},
 	{name: "BadRelease", take: (*journey).badRelease},
 	{name: "BadMigration", take: (*journey).badMigration},
 	{name: "Update", take: (*journey).update},
@@ -149,6 +150,19 @@ func (j *journey) capture(t *testing.T) {
 // scaleDatabase is a mistake.
 func (j *journey) scaleDatabase(t *testing.T) {
 	j.run(t, "! shoal service scale shop_db=2", "of PostgreSQL would", j.databaseVolume())
+}
+
+// rehearse releases a migration that is first tried on a clone.
+func (j *journey) rehearse(t *testing.T) {
+	j.version++
+	j.save(t, "shop/migrations/001_required.sql", "alter table products add check (name <> '');")
+	j.run(t, fmt.Sprintf(`sed -i 's/^VERSION = .*/VERSION = "%d"/' shop/web.py`, j.version))
+	output := j.judge(t, "shoal deploy --rehearse shop", j.shop.startTraffic(t, j.hosts))
+	harness.Contains(t, output, "(2 volumes, ", "Job migrate completed", "so a rollback is safe", "Deploying shop")
+	if builds := strings.Count(output, "RUN pip install"); builds != 1 {
+		t.Errorf("the Dockerfile was built %d times", builds)
+	}
+	j.run(t, "! (shoal ls; shoal volume ls; shoal volume ls --trash) | grep rehearsal")
 }
 
 // badRelease forgets the migration that its code needs, so its home page responds with 500.

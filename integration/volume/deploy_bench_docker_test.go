@@ -17,19 +17,14 @@ import (
 // measuredDeploys is how many updates are measured with a snapshot, and how many without.
 const measuredDeploys = 3
 
+// scalePerGiB is that of pgbench.
+const scalePerGiB = 68
+
 // BenchmarkDeploySnapshot measures updates of a live PostgreSQL with 2 GiB. A new image gets a snapshot, and a new variable does not.
-// The class reflink has directories on a host's XFS, where a snapshot can clone the files.
 func BenchmarkDeploySnapshot(b *testing.B) {
-	const scalePerGiB = 68
 	d := newDatabaseSite(b, 1)
 	harness.Shoal(b, d.Host(1), "volume", "class", "create", "--driver", "xfs", "xfs")
-	const onXFS = "/mnt/reflink"
-	for _, h := range d.Hosts() {
-		script := `truncate -s 20G "$0"; mkfs.xfs -q "$0"; mount -t tmpfs tmpfs /mnt; mkdir "$1"; mount -o loop "$0" "$1"`
-		_, err := h.Run(b.Context(), "sh", "-ec", script, filepath.Join(h.Dir, "xfs.img"), onXFS)
-		harness.Must(b, err)
-	}
-	harness.Shoal(b, d.Host(1), "volume", "class", "create", "--path", onXFS, "reflink")
+	addReflinkClass(b, d)
 	for _, class := range []string{"reflink", "xfs", "local"} {
 		b.Run(class, func(b *testing.B) {
 			figures := updateTimes(b, d, class, harness.Setting(b, "SHOAL_GIB", 2)*scalePerGiB)
@@ -37,6 +32,18 @@ func BenchmarkDeploySnapshot(b *testing.B) {
 			b.ReportMetric(harness.Median(figures["with"])/harness.Median(figures["without"]), "ratio")
 		})
 	}
+}
+
+// addReflinkClass creates the class reflink. It has directories on a host's XFS, where a snapshot can clone the files.
+func addReflinkClass(b *testing.B, d *database) {
+	b.Helper()
+	const onXFS = "/mnt/reflink"
+	for _, h := range d.Hosts() {
+		script := `truncate -s 20G "$0"; mkfs.xfs -q "$0"; mount -t tmpfs tmpfs /mnt; mkdir "$1"; mount -o loop "$0" "$1"`
+		_, err := h.Run(b.Context(), "sh", "-ec", script, filepath.Join(h.Dir, "xfs.img"), onXFS)
+		harness.Must(b, err)
+	}
+	harness.Shoal(b, d.Host(1), "volume", "class", "create", "--path", onXFS, "reflink")
 }
 
 func updateTimes(b *testing.B, d *database, class string, scale int) harness.Figures {

@@ -16,6 +16,7 @@ var rootFSScript string
 // both can write to /tmp and /data.
 type RootFS struct {
 	Name     string
+	Suite    string // as in Bundle
 	Packages []string
 	// Programs are linked into /bin. Like Files, they are shell patterns relative to /.
 	Programs []string
@@ -26,7 +27,7 @@ type RootFS struct {
 // Tar returns the path of the file system's archive, and builds it on first use.
 func (r RootFS) Tar(ctx context.Context) (string, error) {
 	dir, err := Bundle{
-		Name: "image-" + r.Name, Packages: append([]string{"busybox"}, r.Packages...), Dependencies: AllDependencies,
+		Name: "image-" + r.Name, Suite: r.Suite, Packages: append([]string{"busybox"}, r.Packages...), Dependencies: AllDependencies,
 		Setup: fmt.Sprintf("programs=%q files=%q\n%s", strings.Join(r.Programs, " "), strings.Join(r.Files, " "), rootFSScript),
 	}.Unpack(ctx)
 	if err != nil {
