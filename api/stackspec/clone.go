@@ -32,6 +32,8 @@ type CloneRequest struct {
 	Login string      `json:",omitempty"`
 	// Deploy is that of Source with the clone's own variables. It is required if the clone has any.
 	Deploy *Deploy `json:",omitempty"`
+	// SkipsJobs leaves out those of ProfileClone. The clone then gets no route, and cannot be opened.
+	SkipsJobs bool `json:",omitempty"`
 	// Plan asks what would be done, and does nothing.
 	Plan bool `json:",omitempty"`
 }

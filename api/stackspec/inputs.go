@@ -1,6 +1,9 @@
 package stackspec
 
 import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -96,6 +99,14 @@ type Variable struct {
 
 // IsOverride reports whether a user has set or unset the variable on the stack.
 func (v Variable) IsOverride() bool { return v.Origin == FromSet || v.Origin == FromUnset }
+
+// HasHad reports whether value is the current one, or among Former.
+func (v Variable) HasHad(value string) bool {
+	return value == v.Value || slices.Contains(v.Former, DigestOfValue(value))
+}
+
+// DigestOfValue returns what a stack stores to recognize a value.
+func DigestOfValue(value string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(value))) }
 
 // StoredInputs is the response of GET /shoal/v1/stacks/{name}/inputs.
 type StoredInputs struct {

@@ -1,6 +1,13 @@
 package taskstate
 
-import "shoal/core/datapath"
+import (
+	"time"
+
+	"shoal/core/datapath"
+)
+
+// StoragePeriod is how often a node looks for the first data in the mounts of a task.
+const StoragePeriod = 15 * time.Second
 
 // Storage is where the main container of a task has data. It is immutable.
 type Storage struct {

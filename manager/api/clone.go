@@ -149,7 +149,7 @@ func (a *API) withRehearsal(v *state.View, r *http.Request, d *stackspec.Deploy,
 	name := p.Out.Stack
 	if !rehearsal.IsDue(v, d, p, gitsource.IsCredential(v, name, caller.Credential)) {
 		if query.Deref(d.Rehearse) && p.Out.Changed {
-			p.Out.Warnings = append(p.Out.Warnings, "there is nothing to rehearse, because the stack is new or none of its tasks change")
+			p.Out.Warnings = append(p.Out.Warnings, "there is nothing to rehearse, because the stack is new")
 		}
 		if d.Plan { // a dry run that only rehearses
 			p.Changes = nil

@@ -38,6 +38,8 @@ type Clone struct {
 	Volumes []string `json:",omitempty"`
 	Bytes   int64    `json:",omitempty"`
 
+	// SkipsJobs is that of the request.
+	SkipsJobs bool `json:",omitempty"`
 	// IsPrepared means that the jobs of stackspec.ProfileClone have completed. Until then, Hosts have no routes.
 	IsPrepared bool                  `json:",omitempty"`
 	Hosts      []stackspec.CloneHost `json:",omitempty"`

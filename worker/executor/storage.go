@@ -27,7 +27,7 @@ const (
 	// Most programs write their first files when they start.
 	earlyStorageChecks = 10
 	earlyStoragePeriod = time.Second
-	storagePeriod      = 15 * time.Second
+	storagePeriod      = taskstate.StoragePeriod
 	// storageRestFactor bounds the share of time that goes into searching a large volume that does not change.
 	storageRestFactor = 200
 	// storageResendPeriod applies to a report that the managers have not acted on, as during an upgrade.

@@ -39,7 +39,8 @@ func stackClone(s *command.Shell) *command.Command {
 	f := &command.Flags{}
 	c := &cloneFlags{ageKey: AddAgeKeyFlag(f)}
 	f.Add(opts.NewListOptsRef(&c.hosts, nil), "list", "host", "Serve the source's main host at HOST, or another with SOURCE-HOST=HOST, behind a new login")
-	f.Text(&c.request.Backup, "backup", "Take the data from the time of this backup, an ID from 'shoal backup ls'")
+	f.Text(&c.request.Backup, "backup", "Take the data from the time of this backup, an ID from 'shoal volume backups VOLUME'")
+	f.Toggle(&c.request.SkipsJobs, "skip-jobs", "Do not run the jobs with the profile 'clone'; the clone then gets no route")
 	f.Toggle(&c.request.Plan, "dry-run", dryRunUsage)
 	c.wait.Add(f)
 	return &command.Command{
@@ -49,6 +50,9 @@ func stackClone(s *command.Shell) *command.Command {
 		Flags: f, Min: 2, Max: 2, Completes: "stack", Reports: true,
 		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
 			c.request.Source = args[0]
+			if err := checkStack(args[1]); err != nil {
+				return err
+			}
 			return runClone(ctx, s, api, c, args[1])
 		}),
 	}
@@ -178,7 +182,7 @@ func printShared(s *command.Shell, name string, r stackspec.OpenResult) {
 		fmt.Fprintf(s.Out, "Variables with the values of the source: %s\n  Replace one with 'shoal env set %s NAME'\n", strings.Join(r.Variables, ", "), name)
 	}
 	if len(r.Secrets) > 0 {
-		fmt.Fprintf(s.Out, "Secrets with the values of the source: %s\n  Replace one with 'shoal secret set NAME'\n", strings.Join(r.Secrets, ", "))
+		fmt.Fprintf(s.Out, "Secrets with the values of the source: %s\n  Replace one with 'shoal secret set NAME FILE'\n", strings.Join(r.Secrets, ", "))
 	}
 	fmt.Fprintln(s.Out, "Keys and addresses in the copied data and in the compose files are those of the source too.")
 }

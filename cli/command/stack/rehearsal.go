@@ -54,6 +54,9 @@ func finishRehearsed(ctx context.Context, s *command.Shell, api *client.Client, 
 	}
 	rehearsal, err := followRehearsal(ctx, s, api, d.wait.Quiet, plan)
 	r.Rehearsed = &rehearsal
+	if err == nil {
+		err = explainResult(rehearsal, request)
+	}
 	if err != nil {
 		r.Error = err.Error()
 		return err
@@ -67,7 +70,7 @@ func finishRehearsed(ctx context.Context, s *command.Shell, api *client.Client, 
 	return finish(ctx, s, api, d.wait, plan.Stack, r, time.Now())
 }
 
-// followRehearsal prints the steps, and returns nil if the rehearsal has passed. An interrupt cancels it.
+// followRehearsal prints the steps, and returns the result. An interrupt cancels it.
 func followRehearsal(ctx context.Context, s *command.Shell, api *client.Client, isQuiet bool, plan stackspec.Plan) (r stackspec.Rehearsal, _ error) {
 	look := func(ctx context.Context) (progress.Outcome, error) {
 		all, err := api.ListRehearsals(ctx, plan.Stack)
@@ -89,15 +92,28 @@ func followRehearsal(ctx context.Context, s *command.Shell, api *client.Client, 
 	if r.Logs != nil && r.Logs.Text != "" {
 		format.WriteLastLogs(s.Err, r.Logs.TaskID, r.Logs.Service, r.Logs.Text)
 	}
+	return r, nil
+}
+
+// explainResult returns nil for a rehearsal that has passed.
+func explainResult(r stackspec.Rehearsal, request stackspec.Deploy) error {
 	switch r.Result {
 	case stackspec.RehearsalPassed:
-		return r, nil
+		return nil
 	case stackspec.RehearsalCancelled:
-		return r, fmt.Errorf("%s; stack %s is unchanged", r.Summary(), r.Stack)
-	default:
-		return r, fmt.Errorf("%s\nStack %s is unchanged; --rehearse=false deploys without the test. To debug on such a clone, run:\n"+
-			"  shoal clone %[2]s %[2]s-test\n  shoal deploy --atomic=false %[2]s-test", r.Summary(), r.Stack)
+		return fmt.Errorf("%s; stack %s is unchanged", r.Summary(), r.Stack)
 	}
+	clone := "shoal clone"
+	isMask := func(s stackspec.Service) bool { return s.Labels[stackspec.ProfileLabel] == stackspec.ProfileClone }
+	if slices.ContainsFunc(request.Spec.AllServices(), isMask) {
+		clone += " --skip-jobs"
+	}
+	next := "  shoal deploy --atomic=false " + r.Stack + "-test"
+	if request.FromStoredFiles {
+		next = "and repeat the change on " + r.Stack + "-test"
+	}
+	return fmt.Errorf("%s\nStack %s is unchanged; --rehearse=false deploys without the test. To debug on such a clone, run:\n  %s %[2]s %[2]s-test\n%[4]s",
+		r.Summary(), r.Stack, clone, next)
 }
 
 // printNews prints the steps that were completed between two states of a rehearsal. A new leader starts them again.

@@ -56,7 +56,7 @@ func shortcut(c *command.Command) *command.Command {
 // checkStack refuses what is no name of a stack: names of its services begin
 // with it.
 func checkStack(name string) error {
-	if strings.Trim(name, " \t\n'\"") == "" {
+	if strings.Trim(name, " \t\n'\"") == "" || strings.Contains(name, "/") {
 		return fmt.Errorf("invalid stack name: %q", name)
 	}
 	return nil

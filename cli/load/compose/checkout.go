@@ -23,11 +23,13 @@ const (
 // localID identifies a file or directory of this machine.
 func localID(path string) string {
 	host, _ := os.Hostname() // the path alone tells most checkouts apart
-	return digestOfValue(host + "\x00" + path)
+	return stackspec.DigestOfValue(host + "\x00" + path)
 }
 
 // fileID identifies a file of this checkout. It begins alike for the copies of that file in all checkouts.
-func (m *memory) fileID(name string) string { return digestOfValue(name) + localID(m.pathOf(name)) }
+func (m *memory) fileID(name string) string {
+	return stackspec.DigestOfValue(name) + localID(m.pathOf(name))
+}
 
 // withIDs adds IDs to known, and drops the oldest beyond limit.
 func withIDs(known []string, limit int, ids ...string) []string {
@@ -98,7 +100,9 @@ func (in *input) checkOtherCheckout(o Options, next *stackspec.Inputs, changedBy
 	}
 	delete(changedBy, "") // the shell
 	for _, file := range sortedKeys(changedBy) {
-		isOtherCopy := func(id string) bool { return strings.HasPrefix(id, digestOfValue(file)) && id != m.fileID(file) }
+		isOtherCopy := func(id string) bool {
+			return strings.HasPrefix(id, stackspec.DigestOfValue(file)) && id != m.fileID(file)
+		}
 		next.Trusted = slices.DeleteFunc(next.Trusted, isOtherCopy)
 		if !o.TrustsCheckout && !m.trusts(o, file) {
 			err = errors.Join(err, fmt.Errorf("%s would change %s, which the stack has from another checkout: "+

@@ -206,7 +206,7 @@ func (m *memory) storedValue(value stackspec.InputValue) (stackspec.InputValue, 
 
 // recordSecret completes the value that keepsValue has recorded last.
 func (m *memory) recordSecret(data []byte) {
-	m.values[len(m.values)-1].Digest = digestOfValue(string(data))
+	m.values[len(m.values)-1].Digest = stackspec.DigestOfValue(string(data))
 }
 
 // mount returns what is at the source of a bind mount.

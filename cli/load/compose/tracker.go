@@ -2,9 +2,7 @@ package compose
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -35,8 +33,6 @@ type tracker struct {
 	// isAmbiguous means that included projects disagree on a value.
 	isAmbiguous bool
 }
-
-func digestOfValue(value string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(value))) }
 
 // override returns what "shoal env" has done to a variable.
 func (m *memory) override(name string) (stackspec.Variable, bool) {
@@ -141,7 +137,7 @@ func (m *memory) outlasting() (pairs []string) {
 	for _, v := range m.stored.Variables {
 		_, isInShell := m.variables.shell[v.Name]
 		inFile, isDefined := m.variables.defined[v.Name]
-		if v.Origin == stackspec.FromShell && !isInShell && isDefined && v.InFile == digestOfValue(inFile.Value) {
+		if v.Origin == stackspec.FromShell && !isInShell && isDefined && v.InFile == stackspec.DigestOfValue(inFile.Value) {
 			pairs = append(pairs, v.Name+"="+v.Value)
 		}
 	}
@@ -187,7 +183,7 @@ func (in *input) interpolated(name string) (stackspec.Variable, bool) {
 	if value, isSet := t.shell[name]; isSet {
 		v := stackspec.Variable{Name: name, Value: value, Origin: stackspec.FromShell}
 		if inFile, isDefined := t.defined[name]; isDefined && inFile.Value != value {
-			v.InFile = digestOfValue(inFile.Value)
+			v.InFile = stackspec.DigestOfValue(inFile.Value)
 		}
 		return v, true
 	}
@@ -246,7 +242,7 @@ func (m *memory) withHistory(v stackspec.Variable) stackspec.Variable {
 
 func withFormer(digests []string, values ...string) []string {
 	for _, value := range values {
-		if digest := digestOfValue(value); value != "" && !slices.Contains(digests, digest) {
+		if digest := stackspec.DigestOfValue(value); value != "" && !slices.Contains(digests, digest) {
 			digests = append(slices.Clone(digests[max(0, len(digests)-maxFormerValues+1):]), digest)
 		}
 	}
@@ -291,7 +287,7 @@ func (m *memory) withoutOverrides(names []string) *stackspec.Inputs {
 		value, isInShell := m.variables.shell[name]
 		override, _ := m.override(name)
 		isStaleInEnvFile := slices.ContainsFunc(m.variables.ofServices, func(v stackspec.Variable) bool {
-			return v.Name == name && slices.Contains(override.Former, digestOfValue(v.Value))
+			return v.Name == name && slices.Contains(override.Former, stackspec.DigestOfValue(v.Value))
 		})
 		if isInShell && isStaleInEnvFile && isNewFor(override, value) {
 			in = WithOverride(in, name, &value)
@@ -302,7 +298,7 @@ func (m *memory) withoutOverrides(names []string) *stackspec.Inputs {
 
 // isNewFor reports whether the stack has not had a value for a variable.
 func isNewFor(v stackspec.Variable, value string) bool {
-	return value != "" && value != v.Value && !slices.Contains(v.Former, digestOfValue(value))
+	return value != "" && !v.HasHad(value)
 }
 
 // superseded is the origin of an override that no longer applies. It is never stored.

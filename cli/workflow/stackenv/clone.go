@@ -21,6 +21,9 @@ func KeepOnClone(ctx context.Context, api *client.Client, loader Loader, name st
 	if old.Clone == nil || old.Clone.Source != r.Source || len(old.Clone.OwnVariables) == 0 {
 		return nil, nil
 	}
+	if _, err := api.InspectStack(ctx, r.Source); err != nil {
+		return nil, err
+	}
 	names := old.Clone.OwnVariables
 	if r.Deploy, err = withOwnValues(ctx, api, loader, r.Source, old); err != nil {
 		return nil, fmt.Errorf("cannot keep the values that stack %s has for %s: %w", name, strings.Join(names, ", "), err)

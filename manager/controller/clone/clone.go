@@ -9,11 +9,15 @@ import (
 	"time"
 
 	"shoal/api/stackspec"
+	"shoal/core/taskstate"
 	"shoal/manager/controller"
 	"shoal/manager/controller/volume/operation"
 	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
+
+// reportTime is how long the report of a node may take to be stored.
+const reportTime = 2 * time.Second
 
 // VolumePlanner returns a planner of volume operations. The seed is unique.
 type VolumePlanner func(v *state.View, seed string, now time.Time) *operation.Planner
@@ -33,7 +37,7 @@ func (c Controller) Run(ctx context.Context) error {
 		}
 		p := newPlanner(v, record, c.Volumes, now)
 		err := p.next()
-		return controller.Result{Changes: p.changes}, err
+		return controller.Result{Changes: p.changes, Due: p.due}, err
 	}
 	queue := controller.Queue{Store: c.Store, Kind: state.KindClone, Pace: controller.Every(20 * time.Millisecond), All: markAll, Touched: markTouched, Plan: plan}
 	return queue.Run(ctx)
@@ -65,6 +69,7 @@ type planner struct {
 	volumes VolumePlanner
 	now     time.Time
 	changes []state.Change
+	due     time.Time // for the next step, even without a change
 }
 
 func newPlanner(v *state.View, c *state.Clone, volumes VolumePlanner, now time.Time) *planner {
@@ -105,6 +110,10 @@ func (p *planner) advance(stack *state.Stack) error {
 	switch p.clone.Phase {
 	case stackspec.CloneClearing:
 		if isBusy(p.view(), ownVolumes(p.view(), &p.clone)) {
+			return nil
+		}
+		if due := stack.Since.Add(taskstate.StoragePeriod + reportTime); p.now.Before(due) && p.mayHaveUnknownData() {
+			p.due = due
 			return nil
 		}
 		return p.replaceData()

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/docker/docker/api/types/mount"
+
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/core/converge"
@@ -41,6 +43,9 @@ func (p *planner) sourceServices() []*state.Service {
 func (p *planner) surveySource() error {
 	v := p.view()
 	c := &p.clone
+	c.Directories = nil
+	c.ProjectDirectories = nil
+	c.Completed = nil
 	services := p.sourceServices()
 	if len(services) == 0 {
 		return apierr.Conflict("stack %s has no service that can be confined: they are privileged, or use namespaces of the host", c.Source)
@@ -95,6 +100,23 @@ func directoriesOf(v *state.View, s *state.Service) (dirs []string) {
 	return dirs
 }
 
+// mayHaveUnknownData reports whether a task of the source has a mount that was empty when its node last looked, and so is no volume yet.
+func (p *planner) mayHaveUnknownData() bool {
+	v := p.view()
+	return p.clone.Backup == "" && slices.ContainsFunc(p.sourceServices(), func(s *state.Service) bool {
+		anonymous := slices.Collect(v.AnonymousVolumesOfService(s.Spec.Name))
+		isUntrackedVolume := func(m mount.Mount) bool {
+			isTracked := slices.ContainsFunc(anonymous, func(o *state.PersistentVolume) bool { return o.Target == path.Clean(m.Target) })
+			return m.Type == mount.TypeVolume && m.Source == "" && !m.ReadOnly && !isTracked
+		}
+		isUntrackedDirectory := func(dir string) bool { return !binding.HasVolume(v, binding.DirectoryName(dir)) }
+		hasEmptyVolume := func(t *state.Task) bool { return t.HasEmptyVolume && !t.Status.State.Terminal() }
+		return query.IsLongRunning(s) && (slices.ContainsFunc(slices.Collect(v.TasksOfService(s.ID)), hasEmptyVolume) ||
+			slices.ContainsFunc(s.Spec.TaskTemplate.ContainerSpec.Mounts, isUntrackedVolume) ||
+			slices.ContainsFunc(directoriesOf(v, s), isUntrackedDirectory))
+	})
+}
+
 // originals returns the volumes with the data of the source.
 func (p *planner) originals() (volumes []*state.PersistentVolume) {
 	v := p.view()
@@ -123,7 +145,7 @@ func (p *planner) originals() (volumes []*state.PersistentVolume) {
 
 // replaceData starts the copy, or the services if there is nothing to copy.
 func (p *planner) replaceData() error {
-	if err := p.clear(); err != nil {
+	if err := cmp.Or(p.surveySource(), p.clear()); err != nil { // it may have got further volumes
 		return err
 	}
 	op, err := p.startCopy()

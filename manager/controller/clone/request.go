@@ -46,7 +46,7 @@ func PlanRequest(v *state.View, r Request, volumes VolumePlanner, now time.Time)
 		return nil, err
 	}
 	p.clone = state.Clone{
-		Stack: r.Name, Source: r.Source, Phase: stackspec.CloneClearing, Author: r.Author, Owner: r.Owner, Backup: r.Backup, Only: r.Only,
+		Stack: r.Name, Source: r.Source, Phase: stackspec.CloneClearing, Author: r.Author, Owner: r.Owner, Backup: r.Backup, Only: r.Only, SkipsJobs: r.SkipsJobs,
 		SourceRevision: query.Deref(v.Stack(r.Source)).Revision, Volumes: old.Volumes, Hosts: old.Hosts, Login: old.Login, Inherited: old.Inherited,
 	}
 	if err := p.begin(r); err != nil {
@@ -84,6 +84,9 @@ func checkSource(v *state.View, r Request) error {
 func checkTarget(v *state.View, r Request) error {
 	name := strings.ToLower(r.Name) + "_"
 	source := strings.ToLower(r.Source) + "_"
+	if name == source {
+		return apierr.Invalid("a clone needs its own name: choose another, such as %s-test", r.Source)
+	}
 	if strings.HasPrefix(name, source) || strings.HasPrefix(source, name) {
 		return apierr.Invalid("the names of the objects of stack %s could be taken for those of %s: choose another, such as %[2]s-test", r.Name, r.Source)
 	}
@@ -159,6 +162,9 @@ func (p *planner) setHosts(r Request) error {
 	if len(r.Hosts) == 0 {
 		return nil
 	}
+	if r.SkipsJobs {
+		return apierr.Invalid("data that its jobs have not prepared gets no route: omit --host or --skip-jobs")
+	}
 	if _, err := ingress.ParseUsers([]byte(r.Login)); err != nil {
 		return apierr.Invalid("invalid Login: %v", err)
 	}
@@ -221,6 +227,6 @@ func (p *planner) foresee() (*deploy.StackPlan, error) {
 			return nil, err
 		}
 	}
-	p.clone.IsPrepared = true
+	p.clone.IsPrepared = !p.clone.SkipsJobs
 	return p.deploy(slices.Concat(p.pendingServices(), p.preparingJobs()))
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
@@ -23,7 +25,7 @@ func (p *planner) pendingServices() []stackspec.Service {
 
 // preparingJobs returns none for a temporary clone: a test needs the rows as they are, and no user sees them.
 func (p *planner) preparingJobs() []stackspec.Service {
-	if p.clone.IsTemporary() {
+	if p.clone.IsTemporary() || p.clone.SkipsJobs {
 		return nil
 	}
 	return deploy.JobsOf(p.clone.Pending.Spec, stackspec.ProfileClone)
@@ -61,7 +63,7 @@ func (p *planner) start() error {
 	partial := p.view().Stack(p.clone.Stack).Revision
 	hasPrepared := p.clone.Phase == stackspec.ClonePreparing
 	p.clone.Phase = stackspec.CloneStarting
-	p.clone.IsPrepared = true
+	p.clone.IsPrepared = !p.clone.SkipsJobs
 	if _, err := p.deploy(p.pendingServices()); err != nil {
 		return err
 	}
@@ -93,16 +95,23 @@ func (p *planner) deploy(services []stackspec.Service) (*deploy.StackPlan, error
 	return plan, p.put(plan.Changes...)
 }
 
-// completedJobs names all services but the jobs whose work a backup lacks.
+// completedJobs names all services but the jobs whose work the data lacks: those after a backup, and those that the clone's own variables change.
 func (p *planner) completedJobs() (names []string) {
 	for _, s := range p.pendingServices() {
 		original := p.view().ServiceByName(s.Name)
-		isNewerThanData := p.clone.Backup != "" && original != nil && query.CompletedAt(p.view(), original).After(p.clone.DataAt)
-		if !isNewerThanData {
+		if original == nil {
+			continue
+		}
+		isNewerThanData := p.clone.Backup != "" && query.CompletedAt(p.view(), original).After(p.clone.DataAt)
+		if !isNewerThanData && runsTheSame(s.TaskTemplate.ContainerSpec, original.Spec.TaskTemplate.ContainerSpec) {
 			names = append(names, p.name(s.Name))
 		}
 	}
 	return names
+}
+
+func runsTheSame(a, b *swarm.ContainerSpec) bool {
+	return a.Image == b.Image && slices.Equal(a.Command, b.Command) && slices.Equal(a.Args, b.Args) && slices.Equal(a.Env, b.Env)
 }
 
 func (p *planner) awaitServices(stack *state.Stack) error {
@@ -150,8 +159,7 @@ func SharedValues(v *state.View, c *state.Clone) (variables, secrets []string) {
 	theirs := query.Deref(deploy.Inputs(v, c.Source)).Variables
 	for _, own := range query.Deref(deploy.Inputs(v, c.Stack)).Variables {
 		isInherited := own.UpdatedAt.Equal(c.Inherited[own.Name])
-		isSame := slices.ContainsFunc(theirs, func(other stackspec.Variable) bool { return other.Name == own.Name && other.Value == own.Value })
-		if own.Value != "" && (isInherited || isSame) {
+		if own.Value != "" && (isInherited || query.IsShared(own, theirs)) {
 			variables = append(variables, own.Name)
 		}
 	}

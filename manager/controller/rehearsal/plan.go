@@ -34,11 +34,11 @@ func IsDue(v *state.View, d *stackspec.Deploy, p *deploy.StackPlan, isUnattended
 	stack := p.Out.Stack
 	runs := len(slices.Collect(v.ServicesOfStack(stack))) > 0
 	switch {
-	case !runs || !p.StartsTasks():
+	case !runs || !p.Out.Changed:
 		return false
 	case d.Rehearse != nil:
 		return *d.Rehearse
-	case !d.Spec.Rehearse || d.Plan || v.Clone(stack) != nil:
+	case !p.StartsTasks() || !d.Spec.Rehearse || d.Plan || v.Clone(stack) != nil:
 		return false
 	}
 	return isUnattended || p.MayConvertData()

@@ -54,6 +54,7 @@ func (c Controller) Run(ctx context.Context) error {
 type run struct {
 	Controller
 	stack, id, clone string
+	leftOut          []string
 }
 
 func (r *run) record(v *state.View) *state.Rehearsal { return v.Rehearsal(r.stack, r.id) }

@@ -49,6 +49,11 @@ func (r *run) conclude(ctx context.Context, result stackspec.RehearsalResult, su
 	if cause := r.interruption(v); cause != nil {
 		return cause
 	}
+	if result == stackspec.RehearsalInconclusive && len(r.leftOut) > 0 { // one of them may be the cause
+		if err := r.report(ctx, "", plain.Line("Left out of the clone: "+r.inSourceTerms(strings.Join(r.leftOut, "; ")), maxMessageBytes)); err != nil {
+			return err
+		}
+	}
 	found := &finding{result: result, message: plain.Line(r.inSourceTerms(summary+": "+f.message), maxMessageBytes)}
 	if t := query.LastTask(v, query.Deref(f.service).ID, time.Time{}); t != nil {
 		hidden := redact.ReplacerOf(sensitive.InOutput(f.service.Spec)) // the timeline shows it to viewers
@@ -121,7 +126,7 @@ func (r *run) test(ctx context.Context) error {
 	return r.testOldVersion(ctx, old, baseline)
 }
 
-const needsOutside = ", perhaps because it needs a service outside the stack, which no clone can reach"
+const needsOutside = ", perhaps because it needs something outside the stack, which no clone can reach"
 
 func (r *run) createClone(ctx context.Context) error {
 	err := r.update(ctx, func(status *stackspec.Rehearsal) {
@@ -141,6 +146,7 @@ func (r *run) createClone(ctx context.Context) error {
 		if err != nil {
 			return nil, err
 		}
+		r.leftOut = p.Out.LeftOut
 		return p.Changes, quota.Admit(v, p.Eventual)
 	})
 	if err != nil {
@@ -191,7 +197,9 @@ func (r *run) deploy(ctx context.Context, plan func(*state.View) (*deploy.StackP
 		if err != nil {
 			return nil, err
 		}
-		p.Attribute(r.record(v).Status.Author, "rehearsal")
+		if len(p.Changes) > 0 {
+			p.Attribute(r.record(v).Status.Author, "rehearsal")
+		}
 		return p.Changes, nil
 	})
 	if err != nil {
@@ -274,6 +282,9 @@ func (r *run) testOldVersion(ctx context.Context, revision uint64, baseline base
 		return err
 	}
 	_, f, err := r.deploy(ctx, func(v *state.View) (*deploy.StackPlan, error) {
+		if v.Stack(r.clone).Revision == revision { // confinement has undone the whole change
+			return &deploy.StackPlan{}, nil
+		}
 		return deploy.PlanRollback(v, r.clone, deploy.Rollback{To: revision}, time.Now(), id.New)
 	})
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/api/timeline"
+	"shoal/core/taskstate"
 	"shoal/core/volumerpc"
 )
 
@@ -106,7 +107,7 @@ func TestCloneRefusals(t *testing.T) {
 		c.refused("/shoal/v1/stacks/shop_test/clone", fromShop, "choose another")
 		c.refused("/shoal/v1/stacks/"+strings.Repeat("x", 61)+"/clone", fromShop, "shorter name")
 		c.refused("/shoal/v1/stacks/other/clone", stackspec.CloneRequest{Source: "missing"}, "not found")
-		c.refused("/shoal/v1/stacks/other/clone", stackspec.CloneRequest{Source: "shop", Backup: "abc"}, "shoal backup ls")
+		c.refused("/shoal/v1/stacks/other/clone", stackspec.CloneRequest{Source: "shop", Backup: "abc"}, "shoal volume backups")
 		c.refused(shopStack+"/open", nil, "is not a clone")
 	})
 }
@@ -155,5 +156,60 @@ func TestCloneStaysConfined(t *testing.T) {
 		if len(stored.Spec.EndpointSpec.Ports) > 0 || !stored.NetworkPolicy.Egress.Restricted || v.ServiceByName("test_agent") != nil {
 			t.Errorf("the clone is not confined: %+v", stored)
 		}
+	})
+}
+
+func TestCloneWaitsForTheFirstFilesOfADirectory(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.post(shopStack, storing("shop_app", hostDirectory("/srv/data")))
+		c.ok(c.request(http.MethodPost, testStack+"/clone", stackspec.CloneRequest{Source: "shop"}, nil))
+		c.wait(taskstate.StoragePeriod - time.Second)
+		c.reportMount("shop_app", taskstate.DataMount{HostPath: "/srv/data"})
+		c.wait(time.Minute)
+		if copied := c.store.View().Clone("test"); len(copied.Volumes) != 1 {
+			t.Errorf("the directory was not copied: %+v", copied)
+		}
+	})
+}
+
+func TestRefreshRunsTheJobsThatItsVariablesChange(t *testing.T) {
+	for image, want := range map[string]string{"migrate:m": "1;m;1;", "migrate:n": "1;m;1;n;"} {
+		run(t, func(c *cluster) {
+			c.deploys(stackspec.Deployed, stackOf("web:1", migrating("migrate:m")))
+			own := stackOf("web:1", migrating(image))
+			own.Inputs = &stackspec.Inputs{}
+			c.clone(stackspec.CloneRequest{Deploy: &own})
+			c.equal("data", c.volume("test_db"), want)
+		})
+	}
+}
+
+func TestCloneWithoutItsJobsStaysClosed(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.deploys(stackspec.Deployed, stackOf("web:1", inProfile(stackspec.ProfileClone, "mask:x")))
+		c.equal("phase", string(c.clone(stackspec.CloneRequest{SkipsJobs: true}).Phase), "ready")
+		c.equal("data", c.volume("test_db"), "1;1;")
+		c.refused(testStack+"/open", nil, "has not been prepared")
+	})
+}
+
+func TestValueOfTheSourceDoesNotBecomeTheClonesOwn(t *testing.T) {
+	run(t, func(c *cluster) {
+		withKey := func(value string) stackspec.Deploy {
+			d := stackOf("web:" + value)
+			d.Inputs = &stackspec.Inputs{Variables: []stackspec.Variable{{Name: "KEY", Value: value, UpdatedAt: time.Now()}}}
+			return d
+		}
+		own := func() string { return strings.Join(get[stackspec.Stack](c, testStack).Clone.OwnVariables, " ") }
+		c.deploys(stackspec.Deployed, withKey("first"))
+		c.clone(stackspec.CloneRequest{})
+		c.post(testStack+"/open", nil)
+		c.deploys(stackspec.Deployed, withKey("second"))
+		var plan stackspec.Plan
+		c.ok(c.request(http.MethodPost, testStack, renamed(withKey("second")), &plan))
+		c.contains(strings.Join(plan.Warnings, "\n"), "KEY gets the value that stack shop has")
+		c.equal("own variables", own(), "")
+		c.post(testStack, renamed(withKey("sandbox")))
+		c.equal("own variables", own(), "KEY")
 	})
 }

@@ -171,3 +171,13 @@ func TestUnchangedServiceMustSurviveTheMigration(t *testing.T) {
 		c.contains(c.awaitEnd(status).Message, "fails on the migrated data: service shop_worker")
 	})
 }
+
+func TestChangedTestAloneIsRehearsed(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.deploys(stackspec.Deployed, stackOf("web:1"))
+		c.contains(c.awaitEnd(c.startRehearsal(stackOf("web:1", inProfile(stackspec.ProfileRehearsal, "broken")))).Message, "a test of the new version")
+		scaled := stackOf("web:1")
+		twoReplicas(&scaled)
+		c.equal("result", string(c.awaitEnd(c.startRehearsal(scaled)).Result), "passed")
+	})
+}

@@ -71,6 +71,9 @@ func (r *Rules) labels(labels map[string]string) map[string]string {
 // Spec returns the confined copy of a spec.
 func (r *Rules) Spec(spec stackspec.Spec) stackspec.Spec {
 	out := stackspec.Spec{Quota: spec.Quota}
+	if c := r.clone; c.Phase.IsFinal() && !c.IsPrepared {
+		r.notes = append(r.notes, fmt.Sprintf(`all routes, because no job has prepared the data: for that, run "shoal clone %s %s"`, c.Source, c.Stack))
+	}
 	for _, secret := range spec.Secrets {
 		r.secrets = append(r.secrets, secret.Name)
 		secret.Annotations = r.annotations(secret.Annotations)

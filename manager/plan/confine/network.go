@@ -22,13 +22,11 @@ func (r *Rules) outbound() string { return r.clone.Stack + "_clone-outbound" }
 // networks returns the declared networks, and those that stand in for the external ones of the services.
 func (r *Rules) networks(declared []network.CreateRequest, services []stackspec.Service) (networks []network.CreateRequest) {
 	add := func(from network.CreateRequest) {
-		n := network.CreateRequest{Name: r.name(from.Name)}
-		n.Driver = "overlay"
-		n.Scope = "swarm"
-		n.Internal = n.Name != r.outbound()
-		n.Attachable = from.Attachable
-		n.EnableIPv6 = from.EnableIPv6
-		n.Labels = r.labels(from.Labels)
+		name := r.name(from.Name)
+		n := network.CreateRequest{
+			Name: name, Driver: "overlay", Scope: "swarm", Internal: name != r.outbound(),
+			Attachable: from.Attachable, EnableIPv6: from.EnableIPv6, Labels: r.labels(from.Labels),
+		}
 		if value, isSet := from.Options[allocator.OptionEncrypted]; isSet {
 			n.Options = map[string]string{allocator.OptionEncrypted: value}
 		}

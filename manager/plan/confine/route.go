@@ -26,6 +26,9 @@ func (r *Rules) routes(s stackspec.Service) []ingress.Route {
 			served = append(served, r.servedRoute(route, host))
 		case route.Port != 0:
 			hidden = append(hidden, hiddenRoute(route))
+			if !route.Hidden && !r.clone.IsTemporary() {
+				r.note(r.name(s.Name), "it has no route for %s", route.Host)
+			}
 		}
 	}
 	if len(served) > 0 {

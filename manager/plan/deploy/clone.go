@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -26,6 +27,23 @@ func (p *StackPlan) confine(v *state.View) {
 	rules := confine.New(v, c)
 	p.spec = rules.Spec(p.spec)
 	p.leftOut = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.leftOut, rules.Notes()))))
+}
+
+// warnOfSharedValues names the values of its source that a deploy brings to a clone whose network is open.
+func (p *StackPlan) warnOfSharedValues(v *state.View) {
+	c := v.Clone(p.stack)
+	if c == nil || !c.Outbound {
+		return
+	}
+	had := query.Deref(Inputs(v, p.stack)).Variables
+	theirs := query.Deref(Inputs(v, c.Source)).Variables
+	for _, variable := range query.Deref(p.inputs).Variables {
+		isKept := slices.ContainsFunc(had, func(old stackspec.Variable) bool { return old.Name == variable.Name && old.Value == variable.Value })
+		if !isKept && variable.Value != "" && !variable.IsOverride() && query.IsShared(variable, theirs) {
+			p.Out.Warnings = append(p.Out.Warnings, fmt.Sprintf(
+				`%s gets the value that stack %s has, and this clone reaches the outside: replace it with "shoal env set %s %[1]s"`, variable.Name, c.Source, c.Stack))
+		}
+	}
 }
 
 // Running returns the deploy of a stack as it runs, with its values and the claims that its services mount.

@@ -28,20 +28,30 @@ func addClone(v *state.View, out *stackspec.Stack) {
 	}
 }
 
-// OwnVariables names the variables that have been set or unset on a clone.
+// OwnVariables names the variables that have been set or unset on a clone. A value that a deploy has brought to both stacks is the source's.
 func OwnVariables(v *state.View, c *state.Clone) (names []string) {
-	var inputs stackspec.Inputs
-	for r := range v.Whole().StackRevisions(c.Stack) {
-		if r.Inputs != nil && r.Outcome != stackspec.RolledBack {
-			inputs = *r.Inputs
-		}
-	}
-	for _, variable := range inputs.Variables {
-		if !variable.UpdatedAt.Equal(c.Inherited[variable.Name]) {
+	theirs := storedVariables(v, c.Source)
+	for _, variable := range storedVariables(v, c.Stack) {
+		isInherited := variable.UpdatedAt.Equal(c.Inherited[variable.Name]) || !variable.IsOverride() && IsShared(variable, theirs)
+		if !isInherited {
 			names = append(names, variable.Name)
 		}
 	}
 	return slices.Compact(names)
+}
+
+// IsShared reports whether a clone's variable has a value that the source has, or has had.
+func IsShared(own stackspec.Variable, ofSource []stackspec.Variable) bool {
+	return slices.ContainsFunc(ofSource, func(other stackspec.Variable) bool { return other.Name == own.Name && other.HasHad(own.Value) })
+}
+
+func storedVariables(v *state.View, stack string) (variables []stackspec.Variable) {
+	for r := range v.Whole().StackRevisions(stack) {
+		if r.Inputs != nil && r.Outcome != stackspec.RolledBack {
+			variables = r.Inputs.Variables
+		}
+	}
+	return variables
 }
 
 // CheckCloned refuses to change a stack while it is being cloned, or if it is a temporary clone.

@@ -112,7 +112,7 @@ func (pl *Planner) findKnownBackup(copies []VolumeCopy, ref string) (*state.Know
 		return !isOfDrill && (!isOfStack || !strings.HasPrefix(known.Backup.ID, ref))
 	})
 	if len(found) != 1 {
-		return nil, apierr.Invalid(`invalid Backup: %d backups of the stack's volumes have an ID that starts with %.64q: choose one from "shoal backup ls"`, len(found), ref)
+		return nil, apierr.Invalid(`invalid Backup: %d backups of the stack's volumes have an ID that starts with %.64q: choose one from "shoal volume backups VOLUME"`, len(found), ref)
 	}
 	return found[0], nil
 }
