@@ -16,6 +16,8 @@ func (s *scenario) cloneAndRehearse() {
 	s.awaitText("#live", "(?s)Clone of.*shop.*Data as of")
 	s.awaitText("#summary", "http://copy.test")
 	s.checkLayout("clone")
+	s.open("/stacks")
+	s.awaitText("#stack-shop-test", "Clone of shop")
 	s.shoal("stack", "rm", "--volumes", "shop-test")
 	if !tiertest.Full() {
 		return
