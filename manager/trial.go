@@ -2,6 +2,7 @@ package manager
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -32,6 +33,7 @@ func PlanTrial(ctx context.Context, draft *state.Draft, now time.Time) error {
 	}
 	v := draft.View()
 	cluster := ca.WithKeysOf(v.Cluster(), keys)
+	cluster.Routing.FloatingAddr = netip.Addr{} // on the same link, it would take the visitors
 	services, leftOut := withoutUnconfined(v)
 	cluster.TrialRebuild = &api.TrialRebuild{LeftOut: leftOut}
 	changes := slices.Concat(services, withoutSharedStorage(v), []state.Change{state.Put(cluster)})
