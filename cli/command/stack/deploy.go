@@ -207,7 +207,7 @@ func (d *deployFlags) request(s *command.Shell, spec stackspec.Spec) stackspec.D
 }
 
 func postDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, request stackspec.Deploy) (plan stackspec.Plan, err error) {
-	if err := d.checkRehearses(ctx, api, name, request); err != nil {
+	if err := d.checkRehearses(ctx, api, name, &request); err != nil {
 		return plan, err
 	}
 	send := func(ctx context.Context) (stackspec.Plan, error) { return api.DeployStack(ctx, name, request) }

@@ -28,20 +28,25 @@ func (d *deployFlags) addRehearsal(request *stackspec.Deploy) {
 	}
 }
 
-// checkRehearses refuses a cluster whose managers would ignore the request for a rehearsal, and deploy at once.
-func (d *deployFlags) checkRehearses(ctx context.Context, api *client.Client, name string, request stackspec.Deploy) error {
-	isWanted := request.Spec.Rehearse && !request.Plan
-	if request.Rehearse != nil {
-		isWanted = *request.Rehearse
-	}
-	if !isWanted || d.stored != nil {
+// checkRehearses refuses a cluster that cannot rehearse, unless the user has declined the rehearsal. It then gets no such fields.
+func (d *deployFlags) checkRehearses(ctx context.Context, api *client.Client, name string, request *stackspec.Deploy) error {
+	if d.stored != nil || request.Rehearse == nil && !request.Spec.Rehearse {
 		return nil
 	}
 	var probe deployFlags
 	if err := probe.readStored(ctx, api, name); err != nil || probe.stored != nil {
 		return err
 	}
-	return errors.New(`this cluster cannot rehearse yet: upgrade it and run "shoal cluster finalize", or pass --rehearse=false`)
+	isWanted := !request.Plan
+	if request.Rehearse != nil {
+		isWanted = *request.Rehearse
+	}
+	if isWanted {
+		return errors.New(`this cluster cannot rehearse yet: upgrade it and run "shoal cluster finalize", or pass --rehearse=false`)
+	}
+	request.Rehearse = nil
+	request.Spec.Rehearse = false
+	return nil
 }
 
 // finishRehearsed follows the rehearsal that has started in place of a deploy, and then the deploy.
