@@ -29,6 +29,7 @@ func TestClones(t *testing.T) {
 	s.Alone(t, "OneInstant", checkOneInstant)
 	s.Alone(t, "Backups", checkClonesOfBackups)
 	s.Alone(t, "Releases", checkReleases)
+	s.Alone(t, "Git", checkRehearsedCommits)
 	s.Alone(t, "Faults", checkRehearsalFaults)
 }
 

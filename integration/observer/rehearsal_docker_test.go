@@ -105,6 +105,33 @@ func awaitNoClone(t *testing.T, s *harness.Site, via *lab.Host, stack string) (l
 	return last
 }
 
+const committedServices = `x-rehearse: true
+services:
+  web: {image: "python:3.13-slim", init: true, command: [python, -m, http.server], volumes: ["data:/data"], restart: always, environment: [VERSION=1]}
+  migrate: {image: "python:3.13-slim", command: [sh, -c, "touch /data/file"], volumes: ["data:/data"], deploy: {mode: replicated-job}, restart: "no"}
+volumes: {data: }
+`
+
+func checkRehearsedCommits(t *testing.T, s *harness.Site) {
+	repository := harness.NewRepository(t)
+	repository.Push(t, "first", "echo "+harness.Quoted(committedServices)+" >compose.yaml")
+	url, caFile := s.ServeTLS(t, repository.Handler(t, ""))
+	u := harness.User{Host: s.Host(1), Dir: "/"}
+	u.Expect(t, "shoal git add -q --interval 1h --ca-file "+caFile+" news "+url+"/shop.git", 0)
+
+	repository.Push(t, "bad", `sed -i 's|touch /data/file|rm /data/file; exit 3|' compose.yaml`)
+	u.Expect(t, "shoal git sync news", 1, "the rehearsal has failed", "news_migrate")
+	u.Expect(t, "shoal exec news_web ls /data/file", 0)
+
+	commit := repository.Push(t, "good", `sed -i 's|rm /data/file; exit 3|true|; s/VERSION=1/VERSION=2/' compose.yaml`)
+	u.Expect(t, "shoal git sync news && shoal exec news_web env", 0, "VERSION=2")
+	if last := awaitNoClone(t, s, u.Host, "news"); last.Result != stackspec.RehearsalPassed {
+		t.Errorf("the last rehearsal is %+v", last)
+	}
+	u.Expect(t, "shoal git ls --format {{.Commit}}:{{.Status}}.", 0, commit+":deployed.")
+	u.Expect(t, "shoal git rm news && shoal stack rm --volumes news", 0)
+}
+
 const rehearsedServices = `x-rehearse: true
 services:
   web:

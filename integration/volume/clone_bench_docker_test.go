@@ -47,7 +47,9 @@ func BenchmarkClone(b *testing.B) {
 	b.Run("local", func(b *testing.B) {
 		figures := harness.Figures{}
 		firstDeploy := startPgbench(b, d, "plain", "local", largeScale)
-		dir := strings.TrimSpace(harness.EngineDocker(b, d.Host(2), "volume", "inspect", "--format", "{{.Options.device}}", "plain_data"))
+		volume, err := d.api.InspectVolume(b.Context(), "plain_data")
+		harness.Must(b, err)
+		dir := strings.TrimSpace(harness.EngineDocker(b, d.Host(2), "volume", "inspect", "--format", "{{.Options.device}}", volume.Location.EngineName))
 		for range measuredDeploys {
 			figures["clone"] = append(figures["clone"], cloneTime(b, d, "plain"))
 			began := time.Now()

@@ -326,3 +326,27 @@ func TestFailuresChangeNothing(t *testing.T) {
 		c.want("shop", "3")
 	})
 }
+
+func TestAnUpdateIsRehearsedOnce(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.deploy("shop", "1", auto())
+		revision := *c.View().StackRevision("shop", 1)
+		revision.Spec.Rehearse = true
+		c.Put(&revision)
+		c.push("2", "amd64")
+		c.pass(3 * time.Hour)
+		started := slices.Collect(c.View().Rehearsals("shop"))
+		if len(started) != 1 || !started[0].Request.Spec.Rehearse {
+			c.t.Fatalf("the rehearsals are %+v", started)
+		}
+		failed := state.Rehearsal{Status: started[0].Status, BaseRevision: 1}
+		failed.Status.Result = stackspec.RehearsalFailed
+		failed.Status.EndedAt = time.Now()
+		c.Put(&failed)
+		c.pass(48 * time.Hour)
+		c.want("shop", "1")
+		if c.View().IsRehearsing("shop") || !c.news().UpdatedAt.IsZero() {
+			c.t.Errorf("the image is tried again, or announced: %+v", c.news())
+		}
+	})
+}

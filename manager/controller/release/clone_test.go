@@ -24,7 +24,7 @@ import (
 
 const testStack = "/shoal/v1/stacks/test"
 
-// Advance lets a snapshot span nodes. Package volume of the worker tests the barrier.
+// Advance lets a snapshot span nodes. TestClones checks on real engines that they show one instant.
 func (h *hosts) Advance(context.Context, volumerpc.Advance) error { return nil }
 
 // clone copies shop to test, and returns how that has ended.
