@@ -4396,6 +4396,8 @@ components:
           type: string
         Plan:
           type: boolean
+        SkipsJobs:
+          type: boolean
         Source:
           type: string
       type: object
