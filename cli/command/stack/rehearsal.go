@@ -107,6 +107,7 @@ func explainResult(r stackspec.Rehearsal, request stackspec.Deploy) error {
 		return nil
 	case stackspec.RehearsalCancelled:
 		return fmt.Errorf("%s; stack %s is unchanged", r.Summary(), r.Stack)
+	case stackspec.RehearsalFailed, stackspec.RehearsalInconclusive:
 	}
 	clone := "shoal clone"
 	isMask := func(s stackspec.Service) bool { return s.Labels[stackspec.ProfileLabel] == stackspec.ProfileClone }
