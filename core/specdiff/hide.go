@@ -23,6 +23,7 @@ func (m Masker) Specs(from, to stackspec.Spec) (_, _ stackspec.Spec) {
 		return from, to
 	}
 	to.Services = hideChanges(from.Services, to.Services, func(s stackspec.Service) string { return s.Name })
+	to.CloneJobs = hideChanges(from.CloneJobs, to.CloneJobs, func(s stackspec.Service) string { return s.Name })
 	to.Networks = hideChanges(from.Networks, to.Networks, func(n network.CreateRequest) string { return n.Name })
 	to.Secrets = hideChanges(from.Secrets, to.Secrets, func(s swarm.SecretSpec) string { return s.Name })
 	to.Configs = hideChanges(from.Configs, to.Configs, func(c swarm.ConfigSpec) string { return c.Name })

@@ -11,7 +11,8 @@ import (
 func TestEveryListOfASpecIsAResourceKind(t *testing.T) {
 	for field := range reflect.TypeFor[stackspec.Spec]().Fields() {
 		hasOnlyNames := field.Name == "ExternalVolumes" || field.Name == "GeneratedSecrets"
-		if field.Type.Kind() != reflect.Slice || field.Name == "Services" || hasOnlyNames {
+		hasServices := field.Type == reflect.TypeFor[[]stackspec.Service]()
+		if field.Type.Kind() != reflect.Slice || hasServices || hasOnlyNames {
 			continue
 		}
 		var spec stackspec.Spec

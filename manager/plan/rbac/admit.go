@@ -184,6 +184,7 @@ func (a *admission) cloneJobs(r *state.StackRevision) {
 		if !slices.ContainsFunc(last.Spec.CloneJobs, func(old stackspec.Service) bool { return state.SameJSON(old, job) }) {
 			a.subject = "service " + job.Name
 			a.containers(&job.ServiceSpec, job.Run)
+			a.autoscaler(job.Autoscale)
 		}
 	}
 }
@@ -311,7 +312,7 @@ func (a *admission) release(r *state.Release) {
 func (a *admission) content(c *appspec.Content) {
 	a.defined = &c.Spec
 	defer func() { a.defined = nil }()
-	services := slices.Clone(c.Spec.Services)
+	services := c.Spec.AllServices()
 	for _, h := range c.Hooks {
 		services = append(services, h.Service)
 	}

@@ -155,7 +155,7 @@ func TestGrants(t *testing.T) {
 		},
 	} {
 		for _, text := range specs {
-			for _, changes := range [][]state.Change{putService(spec(t, text), 1), putHook(spec(t, text))} {
+			for _, changes := range [][]state.Change{putService(spec(t, text), 1), putHook(spec(t, text)), putCloneJob(spec(t, text))} {
 				if err := Admit(v, deployer(grant), changes); err != nil {
 					t.Errorf("%s with the grant %q: %v", text, grant, err)
 				}
@@ -169,6 +169,10 @@ func TestGrants(t *testing.T) {
 	if err := Admit(v, deployer(), putService(spec(t, volume("shop_{{.Service.Labels.x}}")), 1)); err == nil {
 		t.Error("a template chose the volume")
 	}
+}
+
+func putCloneJob(job stackspec.Service) []state.Change {
+	return []state.Change{state.Put(&state.StackRevision{Stack: "shop", Number: 9, Spec: stackspec.Spec{CloneJobs: []stackspec.Service{job}}})}
 }
 
 // A new field may give containers access to their host. List it here once containers checks it, or need not.
@@ -188,7 +192,7 @@ func TestEveryFieldIsReviewed(t *testing.T) {
 		reflect.TypeFor[swarm.TaskSpec]():   "ContainerSpec PluginSpec NetworkAttachmentSpec Resources RestartPolicy Placement Networks LogDriver ForceUpdate Runtime",
 		reflect.TypeFor[mount.Mount]():      "Type Source Target ReadOnly Consistency BindOptions VolumeOptions ImageOptions TmpfsOptions ClusterOptions",
 		reflect.TypeFor[api.Settings]():     "Rebalance DependsOn Autoscale Job Endpoints Scheduling NetworkPolicy Routes RouteOptions Strategy Traffic ImageUpdate",
-		reflect.TypeFor[stackspec.Spec]():   "Services Networks Secrets Configs Claims ExternalVolumes Quota GeneratedSecrets",
+		reflect.TypeFor[stackspec.Spec]():   "Services Networks Secrets Configs Claims ExternalVolumes Quota GeneratedSecrets CloneJobs Rehearse",
 	} {
 		for _, f := range reflect.VisibleFields(typ) {
 			if !f.Anonymous && !slices.Contains(strings.Fields(reviewed), f.Name) {

@@ -140,6 +140,7 @@ var harmless = regexp.MustCompile(strings.Join([]string{
 	`^gitsource ServiceName`,      // only a service with the source's label counts
 	`^(destination|provider) `,    // these are values, not names
 	`^(volumeoperation Repository|certificate Challenge)\.`, // copies of a setting, for one operation
+	`^(clone Pending|rehearsal Request|rehearsal Status)\.`, // requests, which are admitted as any other, and a record
 	`Affinity\.`, // placement, which any deployer can affect
 }, "|"))
 
