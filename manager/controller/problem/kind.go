@@ -45,6 +45,7 @@ func clusterKinds() []kind {
 		{name: notify.OutOfMemory, find: killedProcesses, severity: warning, state: "out of memory", check: "services"},
 		{name: notify.LeaseExpired, find: fencedServices, severity: critical, state: "lease expired", check: "services"},
 		{name: notify.DeployFailed, find: refusedCommits, severity: warning, state: "deploy failed", check: "deploys"},
+		{name: notify.DeployFailed, find: failedClones, severity: warning, state: "clone failed", check: "deploys"},
 		{name: notify.DeployFailed, find: failedDeploys, severity: warning, state: "deploy failed", check: "deploys"},
 		{name: notify.DeployFailed, find: failedRehearsals, severity: warning, state: "rehearsal failed", check: "deploys"},
 		{name: notify.RollbackFailed, find: failedRollbacks, severity: critical, state: "rollback failed", check: "deploys"},

@@ -3,7 +3,6 @@ package problem
 import (
 	"time"
 
-	"shoal/api"
 	"shoal/api/stackspec"
 	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
@@ -28,10 +27,28 @@ func failedRehearsals(f facts) (found []condition) {
 		if !hasStopped || !isCurrent || isOfGit {
 			continue
 		}
-		found = append(found, condition{
-			key: "rehearsal/" + stack, object: api.ProblemObject{Type: api.ObjectStack, Name: stack}, stack: stack, at: r.Status.EndedAt,
-			summary: "a deploy of stack " + stack + " was stopped by its rehearsal", cause: r.Status.Message, fix: "shoal history " + stack,
-		})
+		c := ofStack(stack, "rehearsal/"+stack)
+		c.at = r.Status.EndedAt
+		c.summary = "a deploy of stack " + stack + " was stopped by its rehearsal"
+		c.cause = r.Status.Message
+		c.fix = "shoal history " + stack
+		found = append(found, c)
+	}
+	return found
+}
+
+// failedClones finds the clones that lack their data or its preparation. The key replaces the problem of their failed deploy.
+func failedClones(f facts) (found []condition) {
+	for clone := range f.view.Clones() {
+		stack := f.view.Stack(clone.Stack)
+		if clone.Phase != stackspec.CloneFailed || stack == nil || stack.Going() {
+			continue
+		}
+		c := ofStack(clone.Stack, "deploy/"+state.StackSubject(clone.Stack))
+		c.summary = "stack " + clone.Source + " could not be cloned as " + clone.Stack
+		c.cause = clone.Message
+		c.fix = "shoal clone " + clone.Source + " " + clone.Stack + ` # after a correction; or run "shoal stack rm --volumes ` + clone.Stack + `"`
+		found = append(found, c)
 	}
 	return found
 }
