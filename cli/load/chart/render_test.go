@@ -76,6 +76,7 @@ func TestBadTemplates(t *testing.T) {
 		"a: &a [*a]":                "after expanding aliases",
 		"apiVersion: v1\nkind: Pod": "app/templates/a.yaml:1: Pod: metadata.name",
 		"include: [x.yaml]":         "rendered line 1: include: not supported",
+		"x-rehearse: true":          "rendered line 1: x-rehearse: not supported",
 		web("user: a: b"):           "app/templates/a.yaml: rendered line 4: invalid YAML",
 		web("imag: a"):              "app/templates/a.yaml: rendered line 4: services.web.imag: unknown key",
 		web("image: b"):             "duplicate key",

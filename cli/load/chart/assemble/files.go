@@ -18,6 +18,9 @@ func (a *assembler) confine(d *document) {
 	if include := yamlnode.Get(d.root, "include"); include != nil {
 		a.fail(d.file, include.Line, "include: not supported in a chart: move the file to templates/, or make it a dependency")
 	}
+	if rehearse := yamlnode.Get(d.root, "x-rehearse"); rehearse != nil {
+		a.fail(d.file, rehearse.Line, "x-rehearse: not supported in a chart, whose upgrades are not rehearsed: remove it")
+	}
 	for _, service := range definitions([]*document{d}, services) {
 		a.confineService(service)
 	}

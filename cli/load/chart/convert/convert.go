@@ -76,6 +76,9 @@ func (c *converter) convert(root *yaml.Node) {
 	if include := yamlnode.Get(root, "include"); include != nil {
 		c.fail(include, "a chart cannot include files: %s", mergeAdvice)
 	}
+	if yamlnode.Get(root, "x-rehearse") != nil {
+		c.notify("x-rehearse is left out, because the upgrades of a chart are not rehearsed")
+	}
 	for i := len(root.Content) - 2; i >= 0; i -= 2 { // extensions hold anchors, which have been expanded
 		if key := root.Content[i].Value; key == "name" || key == "version" || strings.HasPrefix(key, "x-") {
 			yamlnode.Delete(root, key)
