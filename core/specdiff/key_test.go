@@ -94,6 +94,15 @@ func TestSummaryLeavesOutTheAutoscalersReplicas(t *testing.T) {
 	}
 }
 
+func TestSummaryHasCloneJobs(t *testing.T) {
+	spec := func(image string) stackspec.Spec {
+		return stackspec.Spec{CloneJobs: []stackspec.Service{summaryService("mask", image, 0)}}
+	}
+	if got := Summary(spec("db:1"), spec("db:2")); len(got) != 1 || !strings.HasPrefix(got[0], "service mask: ") {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestServicesWithTheSameChangeShareALine(t *testing.T) {
 	got := summarize([]Part{
 		{Name: "service a", To: 1},

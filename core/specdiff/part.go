@@ -48,7 +48,7 @@ func exactParts(from, to stackspec.Spec) []Part {
 	}
 	networks := func(n network.CreateRequest) (string, any) { return n.Name, n }
 	return slices.Concat(
-		pair("service", from.Services, to.Services, services(before), services(after)),
+		pair("service", from.AllServices(), to.AllServices(), services(before), services(after)),
 		pair("network", from.Networks, to.Networks, networks, networks),
 		pair("secret", from.Secrets, to.Secrets, secrets(before), secrets(after)),
 		pair("config", from.Configs, to.Configs, configs(before), configs(after)),

@@ -183,6 +183,8 @@ func writeCompose(ctx context.Context, s *command.Shell, name string, spec stack
 // portable takes out of services what only this cluster knows, and what a deploy
 // finds out anew.
 func portable(spec *stackspec.Spec) {
+	spec.Services = spec.AllServices()
+	spec.CloneJobs = nil
 	for i := range spec.Services {
 		s := &spec.Services[i]
 		t := &s.TaskTemplate

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"shoal/api/stackspec"
 )
 
@@ -39,6 +41,27 @@ services:
 		if strings.Join(got, " ") != want || !p.Spec.Rehearse || waitsForMask != (profiles == "tools") {
 			t.Errorf("with the profiles %q: got %v, want %s; web waits for mask: %v", profiles, got, want, waitsForMask)
 		}
+	}
+}
+
+func TestCloneJobsAreWritten(t *testing.T) {
+	load := func(file string) stackspec.Spec {
+		p, err := Load(t.Context(), Options{Files: []string{"-"}, Stdin: strings.NewReader(file), Stack: "s", Dir: t.TempDir(), HasCloneJobs: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p.Spec
+	}
+	loaded := load("services: {db: {image: db}, mask: {image: db, profiles: [clone], depends_on: [db]}}")
+	stored := loaded
+	stored.Services = loaded.Services[:1]
+	stored.CloneJobs = loaded.Services[1:]
+	var file strings.Builder
+	if lost, err := Write(t.Context(), &file, "s", stored); err != nil || len(lost) > 0 {
+		t.Fatalf("lost %q, %v", lost, err)
+	}
+	if diff := cmp.Diff(generic(loaded), generic(load(file.String()))); diff != "" {
+		t.Errorf("the file makes another stack (-want +got):\n%s", diff)
 	}
 }
 

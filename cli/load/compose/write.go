@@ -17,6 +17,8 @@ import (
 // the file names them, and the cluster has to have them. lost tells what a compose
 // file has no words for.
 func Write(ctx context.Context, to io.Writer, stack string, spec stackspec.Spec) (lost []string, err error) {
+	spec.Services = spec.AllServices()
+	spec.CloneJobs = nil
 	spec, shipped := withoutArchives(spec)
 	file, err := writer.Marshal(stack, spec)
 	if err != nil {
@@ -47,11 +49,14 @@ func withoutArchives(spec stackspec.Spec) (stackspec.Spec, []string) {
 
 // compare reads the file again, and tells which services it does not bring back.
 func compare(ctx context.Context, file []byte, stack string, spec stackspec.Spec) (lost []string, err error) {
-	p, err := Load(ctx, Options{Files: []string{"-"}, Stdin: bytes.NewReader(file), Stack: stack, Dir: "/", EnvFiles: []string{}, describesRunningStack: true})
+	p, err := Load(ctx, Options{
+		Files: []string{"-"}, Stdin: bytes.NewReader(file), Stack: stack, Dir: "/", EnvFiles: []string{},
+		HasCloneJobs: true, describesRunningStack: true,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("the stack cannot be written as a compose file: %w", err)
 	}
-	for _, s := range spec.AllServices() {
+	for _, s := range spec.Services {
 		i := slices.IndexFunc(p.Spec.Services, func(o stackspec.Service) bool { return o.Name == s.Name })
 		if i < 0 {
 			lost = append(lost, "service "+s.Name)

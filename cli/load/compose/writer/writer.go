@@ -82,6 +82,7 @@ func (w *writer) scope() extension.Scope {
 func (w *writer) without(labels map[string]string, image string) map[string]string {
 	out := maps.Clone(labels)
 	delete(out, stackspec.Label)
+	delete(out, stackspec.ProfileLabel)
 	if out[stackspec.ImageLabel] == image {
 		delete(out, stackspec.ImageLabel)
 	}
@@ -94,6 +95,7 @@ func (w *writer) service(s stackspec.Service) (t tree) {
 		return nil
 	}
 	t.add("image", c.Image)
+	t.add("profiles", strings.Fields(s.Labels[stackspec.ProfileLabel]))
 	t.add("entrypoint", c.Command)
 	t.add("command", c.Args)
 	t.add("hostname", c.Hostname)
