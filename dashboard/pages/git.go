@@ -24,9 +24,10 @@ func addSourceAction(r request) action {
 			{Name: "url", Label: "Repository", Type: "text", Placeholder: "https://git.example.com/shop.git"},
 			{Name: "branch", Label: "Branch", Type: "text", Flag: "--branch ", Optional: true, Placeholder: "the default branch"},
 			{Name: "file", Label: "Compose file", Type: "text", Flag: "--compose-file ", Optional: true, Placeholder: "compose.yaml"},
-			{Name: "secret", Label: "Secret", Type: "text", Flag: "--secret ", Optional: true, Hint: "The name of a secret with a token, for a private repository."},
+			{Name: "secret", Label: "Secret", Type: "text", Flag: "--secret ", Optional: true, Hint: "The name of a secret with a token or an SSH key, for a private repository."},
 			{Name: "grants", Label: "Grants", Type: "textarea", Flag: "--grant ", Optional: true, Hint: "One on each line, such as build or host:shop.example.com."},
 			{Name: "ca", Label: "Certificate of a private CA", Type: "textarea", Flag: "--ca-file FILE", Secret: true, Optional: true},
+			{Name: "hostkey", Label: "SSH host key", Type: "textarea", Flag: "--known-hosts FILE", Secret: true, Optional: true, Hint: "As ssh-keyscan prints it."},
 		},
 	}
 }
@@ -34,7 +35,8 @@ func addSourceAction(r request) action {
 // addSource adds nothing if the newest commit is refused at once, as `shoal git add` does.
 func addSource(ctx context.Context, r request) (outcome, error) {
 	spec := gitspec.Spec{
-		Stack: r.text("stack"), URL: r.text("url"), Branch: r.text("branch"), Files: r.lines("file"), Secret: r.text("secret"), CACert: r.text("ca"),
+		Stack: r.text("stack"), URL: r.text("url"), Branch: r.text("branch"), Files: r.lines("file"), Secret: r.text("secret"),
+		CACert: r.text("ca"), KnownHosts: r.text("hostkey"),
 		Grants: mapped(r.lines("grants"), func(text string) access.Grant { return access.Grant(text) }),
 	}
 	if err := r.Client.CreateGitSource(ctx, gitspec.Create{Spec: spec}); err != nil {
