@@ -83,6 +83,9 @@ func (c BackupCheck) Text() string {
 // without a health check or probe, which may be a database that is still creating its files.
 const FirstBackupDelay = 2 * time.Minute
 
+// MaxFirstStart is how long the first copy of a new volume waits for its tasks. It ends before a backup is overdue.
+const MaxFirstStart = 10 * time.Minute
+
 // BackupStatus is what a schedule has achieved in its repository.
 type BackupStatus struct {
 	DueAt  time.Time `json:",omitzero"`  // of the next backup; it stays in the past until that exists

@@ -75,3 +75,18 @@ func TestDueBackups(t *testing.T) {
 		t.Errorf("pending are %q, want %q; the failures are %v", due.pending, want, due.failures)
 	}
 }
+
+func TestSetupDoesNotWaitForTheNewVolumeOfARemovedService(t *testing.T) {
+	now := time.Now()
+	r := volumespec.RepositoryStatus{Name: "offsite"}
+	volume := func(ref string, age time.Duration, services ...string) volumespec.Volume {
+		return volumespec.Volume{
+			Ref: ref, Phase: volumespec.Ready, CreatedAt: now.Add(-age), Slots: []string{"db.1"}, Services: services,
+			BackupTo: r.Name, Backups: &volumespec.BackupStatus{},
+		}
+	}
+	due := dueBackupsOf(r, []volumespec.Volume{volume("used", time.Minute, "db"), volume("old", time.Hour), volume("new", time.Minute)}, nil, now)
+	if !slices.Equal(due.pending, []string{"used", "old"}) || !slices.Equal(due.postponed, []string{"new"}) {
+		t.Errorf("pending are %q, and postponed %q", due.pending, due.postponed)
+	}
+}

@@ -21,9 +21,10 @@ const maxBackupIdle = volumespec.FirstBackupDelay + 30*time.Second
 
 // dueBackups is the progress of the scheduled backups in a repository.
 type dueBackups struct {
-	bars     []format.Bar
-	pending  []string
-	failures []error
+	bars      []format.Bar
+	pending   []string
+	postponed []string // not waited for
+	failures  []error
 }
 
 // awaitScheduledBackups waits until the state and every volume have a backup in a repository, and none is due.
@@ -62,6 +63,10 @@ func awaitScheduledBackups(ctx context.Context, s *command.Shell, api *client.Cl
 		return errors.Join(append(due.failures, errors.New(continues))...)
 	}
 	fmt.Fprintln(s.Out, "Backups are set up. 'shoal backup ls' shows the last one of the state and of each volume.")
+	if len(due.postponed) > 0 {
+		fmt.Fprintf(s.Out, "These new volumes have no service, and get their first backup within %.0f minutes: %s.\n",
+			volumespec.MaxFirstStart.Minutes(), strings.Join(due.postponed, ", "))
+	}
 	return nil
 }
 
@@ -87,9 +92,20 @@ func dueBackupsOf(r volumespec.RepositoryStatus, volumes []volumespec.Volume, op
 	}
 	for _, v := range volumes {
 		hasData := v.Phase != volumespec.Pending
-		if v.BackupTo == r.Name && v.Backups != nil && hasData {
+		switch {
+		case v.BackupTo != r.Name || v.Backups == nil || !hasData:
+		case awaitsRemovedService(v, now):
+			due.postponed = append(due.postponed, v.Ref)
+		default:
 			add(v.Ref, *v.Backups, pendingBackup(v))
 		}
 	}
 	return due
+}
+
+// awaitsRemovedService reports whether the managers postpone a first backup, because a failed deploy may have left half a database.
+func awaitsRemovedService(v volumespec.Volume, now time.Time) bool {
+	hasLostService := len(v.Slots) > 0 && len(v.Services) == 0
+	isNew := v.Backups.Last.ID == "" && now.Sub(v.CreatedAt) < volumespec.MaxFirstStart
+	return hasLostService && isNew
 }

@@ -21,8 +21,6 @@ const (
 	maxRetryPause = 5 * time.Minute
 	// refusedRefreshPause is shorter, because the volume may have no standby until a node is available again.
 	refusedRefreshPause = 30 * time.Second
-	// maxFirstStart is how long a first copy waits for tasks. It ends before a backup is overdue.
-	maxFirstStart = 10 * time.Minute
 )
 
 // policies returns the controller that applies the claims' schedules and standbys, and
@@ -258,7 +256,7 @@ func (pl *Planner) mustWait(p *state.PersistentVolume, kind string) bool {
 // a new volume is between tasks, as after a failed deploy. That copy could precede the creation
 // of a database, and would count as sound until the next one.
 func (pl *Planner) awaitsFirstStart(p *state.PersistentVolume, since time.Time) bool {
-	if pl.now.Sub(since) >= maxFirstStart {
+	if pl.now.Sub(since) >= volumespec.MaxFirstStart {
 		return false
 	}
 	running := false
@@ -272,7 +270,7 @@ func (pl *Planner) awaitsFirstStart(p *state.PersistentVolume, since time.Time) 
 	wantsTask := func(s *state.Service) bool { return query.IsLongRunning(s) && !s.Stopped }
 	isIdle := len(services) > 0 && !slices.ContainsFunc(services, wantsTask)
 	// Without a slot, the volume is a clone or a restored one, and may already have its data.
-	return !running && !isIdle && len(p.Slots) > 0 && pl.now.Sub(p.CreatedAt) < maxFirstStart
+	return !running && !isIdle && len(p.Slots) > 0 && pl.now.Sub(p.CreatedAt) < volumespec.MaxFirstStart
 }
 
 // snapshotSet returns p, followed by the volumes of its tasks whose scheduled snapshots are due at the same times.

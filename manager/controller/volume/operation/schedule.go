@@ -158,7 +158,7 @@ func (pl *Planner) mayBeInitializing(p *state.PersistentVolume) bool {
 		s := pl.v.Service(t.ServiceID)
 		isUnchecked := query.IsLongRunning(s) && !hasCheck(pl.v, s)
 		isYoung := pl.now.Sub(t.Status.At) < initializationTime
-		if isUnchecked && isYoung && pl.now.Sub(p.CreatedAt) < maxFirstStart {
+		if isUnchecked && isYoung && pl.now.Sub(p.CreatedAt) < volumespec.MaxFirstStart {
 			return true
 		}
 	}

@@ -50,7 +50,7 @@ func TestFirstCopiesWaitForAStartingTask(t *testing.T) {
 			next.ID, next.Status.State = "second", taskstate.Running
 			w.Put(&next)
 		},
-		"it never starts": func(*world, state.Task) { elapse(maxFirstStart) },
+		"it never starts": func(*world, state.Task) { elapse(volumespec.MaxFirstStart) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withRepository(t, func(w *world) {
