@@ -181,10 +181,5 @@ func isShared(v *state.View, c *state.Clone, own *state.Secret) bool {
 	if own.Spec.Labels[stackspec.Label] != c.Stack || len(slices.Collect(v.SecretVersions(own.Spec.Name))) == 1 && len(own.Replaced) == 0 {
 		return true
 	}
-	for _, original := range slices.AppendSeq(slices.Collect(v.SecretsOfStack(c.Source)), v.GeneratedSecrets(c.Source)) {
-		if confine.Name(c, original.Spec.Name) == own.Spec.Name && query.SecretValue.Same(original.Spec.Data, own.Spec.Data) {
-			return true
-		}
-	}
-	return false
+	return confine.HasValueOfSource(v, c, own)
 }

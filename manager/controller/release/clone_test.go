@@ -15,11 +15,13 @@ import (
 
 	"shoal/api"
 	"shoal/api/appspec"
+	"shoal/api/notify"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/api/timeline"
 	"shoal/core/taskstate"
 	"shoal/core/volumerpc"
+	"shoal/manager/plan/query"
 )
 
 const testStack = "/shoal/v1/stacks/test"
@@ -57,6 +59,12 @@ func TestCloneHasTheDataAndRunsOnlyItsOwnJobs(t *testing.T) {
 		c.equal("data of the clone", c.volume("test_db"), "1;m;1;x;")
 		c.equal("data of the source", c.volume("shop_db"), "1;m;")
 
+		var plan stackspec.Plan
+		c.ok(c.request(http.MethodPost, "/shoal/v1/stacks/other/clone", stackspec.CloneRequest{Source: "shop", Plan: true}, &plan))
+		if masks := slices.DeleteFunc(plan.Actions, func(a stackspec.Action) bool { return a.Name != "other_clone" }); len(masks) != 1 {
+			t.Errorf("the plan has these actions for the job: %+v", masks)
+		}
+
 		c.clone(stackspec.CloneRequest{})
 		c.equal("data after a refresh", c.volume("test_db"), "1;m;1;x;")
 		c.equal("trash", c.trashedData(), "1;m;1;x;")
@@ -83,10 +91,17 @@ func TestFailedMaskOpensNoRoute(t *testing.T) {
 		c.ok(err)
 		c.equal("phase", string(c.clone(request).Phase), "failed")
 		c.post(testStack, renamed(stackOf("web:2", routedWeb)))
+		c.wait(time.Minute)
+		c.equal("problem", c.problem(notify.DeployFailed).Summary, "stack shop could not be cloned as test")
 		if served := slices.Collect(c.store.View().ServicesOfHost("copy.test")); len(served) > 0 {
 			t.Errorf("service %s serves the data that was not masked", served[0].Spec.Name)
 		}
 		c.refused(testStack+"/open", nil, "has not been prepared")
+
+		c.deploys(stackspec.Deployed, stackOf("web:1", routedWeb, inProfile(stackspec.ProfileClone, "mask:x")))
+		c.equal("phase", string(c.clone(request).Phase), "ready")
+		c.wait(10 * time.Minute)
+		c.equal("problem", c.problem(notify.DeployFailed).Summary, "")
 	})
 }
 
@@ -193,23 +208,73 @@ func TestCloneWithoutItsJobsStaysClosed(t *testing.T) {
 	})
 }
 
+func withVariable(name, value string, origin stackspec.Origin) stackspec.Deploy {
+	d := stackOf("web:v2.0")
+	d.Spec.Services[0].TaskTemplate.ContainerSpec.Env = []string{name + "=" + value}
+	d.Inputs = &stackspec.Inputs{Variables: []stackspec.Variable{{Name: name, Value: value, Origin: origin, UpdatedAt: time.Now()}}}
+	return d
+}
+
 func TestValueOfTheSourceDoesNotBecomeTheClonesOwn(t *testing.T) {
 	run(t, func(c *cluster) {
-		withKey := func(value string) stackspec.Deploy {
-			d := stackOf("web:" + value)
-			d.Inputs = &stackspec.Inputs{Variables: []stackspec.Variable{{Name: "KEY", Value: value, UpdatedAt: time.Now()}}}
-			return d
-		}
 		own := func() string { return strings.Join(get[stackspec.Stack](c, testStack).Clone.OwnVariables, " ") }
-		c.deploys(stackspec.Deployed, withKey("first"))
+		c.deploys(stackspec.Deployed, withVariable("KEY", "first", stackspec.FromShell))
+		c.clone(stackspec.CloneRequest{})
+		c.deploys(stackspec.Deployed, withVariable("KEY", "second", stackspec.FromShell))
+		c.post(testStack, renamed(withVariable("KEY", "second", stackspec.FromShell)))
+		c.equal("own variables", own(), "")
+		c.post(testStack, renamed(withVariable("KEY", "sandbox", stackspec.FromShell)))
+		c.equal("own variables", own(), "KEY")
+	})
+}
+
+func TestOpenCloneGetsNoFurtherVariableOfItsSource(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.deploys(stackspec.Deployed, withVariable("KEY", "live", stackspec.FromShell))
+		c.clone(stackspec.CloneRequest{})
+		cloned := c.store.View().Stack("test").Revision
+		c.post(testStack, renamed(withVariable("KEY", "sandbox", stackspec.FromShell)))
+		c.post(testStack+"/open", nil)
+
+		const remedy = "shoal env set test KEY"
+		c.refused(testStack, renamed(withVariable("KEY", "live", stackspec.FromShell)), remedy)
+		c.refused(fmt.Sprint(testStack, "/rollback?to=", cloned), nil, remedy)
+		c.post(testStack, renamed(withVariable("KEY", "live", stackspec.FromSet)))
+
+		c.deploys(stackspec.Deployed, withVariable("VERSION", "v2.0", stackspec.FromShell))
+		c.post(testStack, renamed(withVariable("VERSION", "v2.0", stackspec.FromShell)))
+	})
+}
+
+func TestOpenCloneGetsNoFurtherSecretOfItsSource(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.deploys(stackspec.Deployed, stackOf("web:1", password("shop_key", "first")))
 		c.clone(stackspec.CloneRequest{})
 		c.post(testStack+"/open", nil)
-		c.deploys(stackspec.Deployed, withKey("second"))
-		var plan stackspec.Plan
-		c.ok(c.request(http.MethodPost, testStack, renamed(withKey("second")), &plan))
-		c.contains(strings.Join(plan.Warnings, "\n"), "KEY gets the value that stack shop has")
-		c.equal("own variables", own(), "")
-		c.post(testStack, renamed(withKey("sandbox")))
-		c.equal("own variables", own(), "KEY")
+		c.post(testStack, renamed(stackOf("web:2", password("shop_key", "first"))))
+
+		c.deploys(stackspec.Deployed, stackOf("web:1", password("shop_key", "second")))
+		rotated := renamed(stackOf("web:2", password("shop_key", "second")))
+		c.refused(testStack, rotated, "shoal secret set test_key FILE")
+		c.post("/shoal/v1/secrets/test_key/set", api.ValueSetRequest{Data: []byte("second")})
+		c.post(testStack, rotated)
+	})
+}
+
+func TestRollbackDoesNotOpenAClone(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.deploys(stackspec.Deployed, stackOf("web:1"))
+		c.clone(stackspec.CloneRequest{})
+		c.post(testStack+"/open", nil)
+		opened := c.store.View().Stack("test").Revision
+		c.deploys(stackspec.Deployed, stackOf("web:2"))
+		c.clone(stackspec.CloneRequest{})
+
+		c.post(fmt.Sprint(testStack, "/rollback?to=", opened), nil)
+		web := c.store.View().ServiceByName("test_web")
+		c.equal("image", web.Spec.TaskTemplate.ContainerSpec.Image, "web:1")
+		if len(web.Spec.TaskTemplate.Networks) != 1 || !query.Deref(web.NetworkPolicy).Egress.Restricted {
+			t.Errorf("the clone reaches the outside: %+v", web)
+		}
 	})
 }

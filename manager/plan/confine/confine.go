@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
+	"shoal/manager/plan/query"
 	"shoal/raftstore/state"
 )
 
@@ -49,6 +50,14 @@ func (r *Rules) name(name string) string { return Name(r.clone, name) }
 // SourceName reverses Name for a service.
 func SourceName(c *state.Clone, service string) string {
 	return c.Source + "_" + strings.TrimPrefix(Name(c, service), c.Stack+"_")
+}
+
+// HasValueOfSource reports whether a secret of a clone has a value that the source has stored for it.
+func HasValueOfSource(v *state.View, c *state.Clone, own *state.Secret) bool {
+	originals := slices.AppendSeq(slices.Collect(v.SecretsOfStack(c.Source)), v.GeneratedSecrets(c.Source))
+	return slices.ContainsFunc(originals, func(original *state.Secret) bool {
+		return Name(c, original.Spec.Name) == own.Spec.Name && query.SecretValue.Same(original.Spec.Data, own.Spec.Data)
+	})
 }
 
 // isMember reports whether a service is one of the source or of the clone.

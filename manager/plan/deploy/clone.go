@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -27,23 +26,6 @@ func (p *StackPlan) confine(v *state.View) {
 	rules := confine.New(v, c)
 	p.spec = rules.Spec(p.spec)
 	p.leftOut = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.leftOut, rules.Notes()))))
-}
-
-// warnOfSharedValues names the values of its source that a deploy brings to a clone whose network is open.
-func (p *StackPlan) warnOfSharedValues(v *state.View) {
-	c := v.Clone(p.stack)
-	if c == nil || !c.Outbound {
-		return
-	}
-	had := query.Deref(Inputs(v, p.stack)).Variables
-	theirs := query.Deref(Inputs(v, c.Source)).Variables
-	for _, variable := range query.Deref(p.inputs).Variables {
-		isKept := slices.ContainsFunc(had, func(old stackspec.Variable) bool { return old.Name == variable.Name && old.Value == variable.Value })
-		if !isKept && variable.Value != "" && !variable.IsOverride() && query.IsShared(variable, theirs) {
-			p.Out.Warnings = append(p.Out.Warnings, fmt.Sprintf(
-				`%s gets the value that stack %s has, and this clone reaches the outside: replace it with "shoal env set %s %[1]s"`, variable.Name, c.Source, c.Stack))
-		}
-	}
 }
 
 // Running returns the deploy of a stack as it runs, with its values and the claims that its services mount.
@@ -188,22 +170,24 @@ func setCloneJobs(r *state.StackRevision, jobs []stackspec.Service) {
 	}
 }
 
+// CloneJobKind is the kind of the actions that store a job for clones.
+const CloneJobKind = "clone job"
+
 // compareCloneSettings makes a revision of a change that touches no object.
 func (p *StackPlan) compareCloneSettings() {
 	old := currentRevision(p.base, p.stack)
 	had := cloneJobsOf(&old)
-	const kind = "clone job"
 	for _, job := range p.spec.CloneJobs {
 		switch i := slices.IndexFunc(had, func(s stackspec.Service) bool { return s.Name == job.Name }); {
 		case i < 0:
-			p.act(kind, job.Name, stackspec.Create)
+			p.act(CloneJobKind, job.Name, stackspec.Create)
 		case !state.SameJSON(had[i], job):
-			p.act(kind, job.Name, stackspec.Update)
+			p.act(CloneJobKind, job.Name, stackspec.Update)
 		}
 	}
 	for _, job := range had {
 		if !slices.ContainsFunc(p.spec.CloneJobs, func(s stackspec.Service) bool { return s.Name == job.Name }) {
-			p.act(kind, job.Name, stackspec.Remove)
+			p.act(CloneJobKind, job.Name, stackspec.Remove)
 		}
 	}
 	if old.Spec.Rehearse != p.spec.Rehearse {

@@ -34,7 +34,6 @@ func (p *StackPlan) planDeploy(v *state.View, d *stackspec.Deploy) (*StackPlan, 
 	if _, err := p.planRequest(v, d); err != nil {
 		return nil, err
 	}
-	p.warnOfSharedValues(v)
 	// Without changes it undoes nothing, and may be the repetition of a request that was accepted.
 	if d.BaseRevision != nil && p.Out.Changed {
 		return p, checkBase(v, name, *d.BaseRevision)

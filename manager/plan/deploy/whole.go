@@ -15,6 +15,7 @@ func (p *StackPlan) planWhole() error {
 		return nil
 	}
 	p.compareCloneSettings()
+	p.refuseValuesOfSource()
 	if !p.isRollback() {
 		for _, wanted := range p.spec.Services {
 			p.faults.Add("service", wanted.Name, control.CheckPredecessors(p.view(), p.view().ServiceByName(wanted.Name)))
