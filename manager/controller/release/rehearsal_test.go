@@ -129,12 +129,7 @@ func TestRehearsalLeavesNothingAfterAFault(t *testing.T) {
 			c.ok(c.request(http.MethodDelete, shopStack+"/rehearsals/"+r.ID, nil, nil))
 		}, stackspec.RehearsalCancelled},
 		"another deploy": {func(c *cluster, _ stackspec.Rehearsal) { c.post(shopStack, stackOf("web:3")) }, ""},
-		"lost node": {func(c *cluster, _ stackspec.Rehearsal) {
-			node := c.store.View().VolumesOfClaim("shop_db")[0].Location.NodeID
-			c.editNode(node, func(n *state.Node) { n.Status.State = swarm.NodeStateDown })
-			c.wait(time.Minute)
-			c.editNode(node, func(n *state.Node) { n.Status.State = swarm.NodeStateReady })
-		}, stackspec.RehearsalInconclusive},
+		"lost node":      {func(c *cluster, _ stackspec.Rehearsal) { c.loseDatabaseNode() }, stackspec.RehearsalInconclusive},
 	}
 	for name, fault := range faults {
 		for _, step := range []string{"Cloning", "Starting", "Deploying", "Checking"} {
@@ -157,6 +152,34 @@ func TestRehearsalLeavesNothingAfterAFault(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The result is known by then, so only the leader's work and the node's cleanup can be interrupted.
+func TestRemovalOfARehearsalsCloneSurvivesAFault(t *testing.T) {
+	for name, fault := range map[string]func(*cluster){"new leader": (*cluster).elect, "lost node": (*cluster).loseDatabaseNode} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(c *cluster) {
+				c.deploys(stackspec.Deployed, stackOf("web:1"))
+				status := c.startRehearsal(stackOf("web:2", migrating("migrate:m")))
+				c.until("the removal", func() bool { return strings.HasPrefix(status().Activity, "Removing") })
+				fault(c)
+				r := c.awaitEnd(status)
+				c.equal("result of "+r.Message, string(r.Result), string(stackspec.RehearsalPassed))
+				c.equal("image", c.webImage(), "web:2")
+				if runs := strings.Count(c.volume("shop_db"), "m;"); runs != 1 {
+					t.Errorf("the migration has run %d times on the source", runs)
+				}
+			})
+		})
+	}
+}
+
+// loseDatabaseNode takes it down for a minute.
+func (c *cluster) loseDatabaseNode() {
+	node := c.store.View().VolumesOfClaim("shop_db")[0].Location.NodeID
+	c.editNode(node, func(n *state.Node) { n.Status.State = swarm.NodeStateDown })
+	c.wait(time.Minute)
+	c.editNode(node, func(n *state.Node) { n.Status.State = swarm.NodeStateReady })
 }
 
 func TestUnchangedServiceMustSurviveTheMigration(t *testing.T) {
