@@ -136,7 +136,7 @@ func applyClones(ctx context.Context, sets []*cloneSet) error {
 				return errNoCloneRoom
 			}
 			f := c.files[0]
-			if err := f.patch(ctx, f.clone); err != nil {
+			if err := f.patch(ctx, f.clone, func(int64) {}); err != nil {
 				return errors.Join(context.Cause(ctx), err)
 			}
 			c.defragment(ctx, f.filePair)

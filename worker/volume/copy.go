@@ -172,6 +172,7 @@ type pass struct {
 	emptied bool // the target was just cleared, and XFS reports the freed space with a delay
 	// localSource is the directory that is copied, if it is on this node.
 	localSource string
+	patched     int64            // bytes that patchFiles has added
 	clones      *cloneSet        // may be nil
 	live        bool             // containers can mount the source
 	report      volumerpc.Report // may be nil
@@ -349,7 +350,7 @@ func (t *pass) classify(err error) error {
 func (t *pass) progress(line []byte) {
 	if fields := bytes.Fields(line); len(fields) > 1 && bytes.HasSuffix(fields[1], []byte("%")) {
 		if n, err := strconv.ParseInt(strings.ReplaceAll(string(fields[0]), ",", ""), 10, 64); err == nil {
-			t.reportBytes(n)
+			t.reportBytes(t.patched + n)
 		}
 	}
 }

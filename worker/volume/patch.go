@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime"
+	"sync"
 	"time"
 
 	"github.com/docker/docker/api/types/versions"
@@ -21,11 +23,16 @@ import (
 // rsync writes a changed file whole, and the files of a database are large and always changed.
 // A copy on one node therefore first writes the changed blocks of the files that its target has.
 // rsync then adds and deletes files, and sets their attributes. Between nodes, rsync updates them in place.
+// A new snapshot gets its large files in the same way, because rsync would pass them through three processes.
 
 const (
 	// compareBytes fits in a processor's cache twice.
 	compareBytes = 256 << 10
 	maxPatchers  = 4
+	// writebackBytes of a growing file are sent to the disk at a time, so that it works during the copy.
+	writebackBytes = 16 << 20
+	// minPlaceholderBytes is the size from which the content of a file costs more than its creation.
+	minPlaceholderBytes = 1 << 20
 
 	// minInPlaceBytes is the size of a file from which fewer writes outweigh sending more of a file whose content has shifted.
 	minInPlaceBytes = 16 << 20
@@ -53,6 +60,25 @@ func (u usage) hasFewHoles() bool {
 	return u.Filled > 0 && u.Filled-u.Allocated <= min(u.Largest, u.Allocated/8)
 }
 
+// createPlaceholders gives an empty target an empty file for each large one, which patchFiles then fills.
+// It leaves out a target of a fixed size, which may lack room for rsync's second copy of a file that has grown since.
+func createPlaceholders(ctx context.Context, source string, to place) error {
+	if to.hasImage() || !isEmpty(to.data) {
+		return nil
+	}
+	target, err := os.OpenRoot(to.data)
+	if err != nil {
+		return err
+	}
+	defer target.Close()
+	return walk(ctx, source, func(e *treeEntry) {
+		isLarge := e.is(unix.S_IFREG) && e.Size >= minPlaceholderBytes
+		if isLarge && e.Nlink == 1 && target.MkdirAll(filepath.Dir(e.path()), 0o700) == nil {
+			_ = target.WriteFile(e.path(), nil, 0o600) // rsync copies what is missing
+		}
+	})
+}
+
 // patchFiles gives the regular files in the target the content and the mtime of their sources.
 // The target must have no hard links.
 func (t *pass) patchFiles(ctx context.Context) error {
@@ -64,6 +90,14 @@ func (t *pass) patchFiles(ctx context.Context) error {
 	mayDiffer := t.source.changedPaths()
 	patching, ctx := errgroup.WithContext(ctx)
 	patching.SetLimit(min(runtime.NumCPU(), maxPatchers))
+	var reporting sync.Mutex
+	t.patched = 0
+	report := func(bytes int64) {
+		reporting.Lock()
+		defer reporting.Unlock()
+		t.patched += bytes
+		t.reportBytes(t.patched)
+	}
 	err = walk(ctx, t.to.data, func(e *treeEntry) {
 		if !e.is(unix.S_IFREG) || !mayDiffer(e.path()) {
 			return
@@ -77,7 +111,7 @@ func (t *pass) patchFiles(ctx context.Context) error {
 				return nil
 			}
 			defer pair.close()
-			return pair.patch(ctx, pair.source)
+			return pair.patch(ctx, pair.source, report)
 		})
 	})
 	return cmp.Or(patching.Wait(), err)
@@ -141,8 +175,12 @@ func (p *filePair) close() {
 	_ = p.target.Close()
 }
 
-// patch writes the blocks in which the target differs from content.
-func (p *filePair) patch(ctx context.Context, content *os.File) error {
+// patch writes the blocks in which the target differs from content. It reports the bytes that it adds.
+func (p *filePair) patch(ctx context.Context, content *os.File, added func(bytes int64)) error {
+	oldSize, err := p.target.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
 	if err := p.target.Truncate(p.size); err != nil {
 		return err
 	}
@@ -153,11 +191,18 @@ func (p *filePair) patch(ctx context.Context, content *os.File) error {
 		if err != nil && !errors.Is(err, io.EOF) { // a live file can shrink, which the final pass notices
 			return err
 		}
-		if _, err := p.target.ReadAt(present[:n], offset); err != nil {
+		if offset >= oldSize {
+			clear(present)
+			added(int64(n))
+		} else if _, err := p.target.ReadAt(present[:n], offset); err != nil {
 			return err
 		}
 		if err := cmp.Or(p.writeChanges(wanted[:n], present[:n], offset), ctx.Err()); err != nil {
 			return err
+		}
+		if end := offset + compareBytes; offset >= oldSize && end%writebackBytes == 0 {
+			// The flush at the end reports failures.
+			_ = unix.SyncFileRange(int(p.target.Fd()), end-writebackBytes, writebackBytes, unix.SYNC_FILE_RANGE_WRITE)
 		}
 	}
 	return p.setModTime()

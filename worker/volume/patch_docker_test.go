@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/containerd/errdefs"
@@ -91,6 +92,23 @@ func TestDockerCopyBetweenNodesUpdatesLargeFilesInPlace(t *testing.T) {
 	}
 	copyAfter("truncate -s 200M grows")
 	target.sh(target.data(to), "test $(stat -c %b grows) -lt 4096")
+}
+
+func TestDockerFirstSnapshotKeepsLargeFilesAsTheyAre(t *testing.T) {
+	n := newNode(t)
+	from, data := n.active(directory)
+	to := n.location(directory)
+	n.sh(data, populate+"\n"+defineWrite+`mkdir -p base/1; head -c 17M /dev/urandom >base/1/table; echo row | write sparse 1000
+		cp base/1/table linked; ln linked alias; chown -R 12:34 base; chmod 4750 base/1/table; chmod 2755 base/1`)
+	var reported []int64
+	request := volumerpc.SnapshotRequest{Pairs: []volumerpc.Pair{{From: from, To: to}}, Precopy: true}
+	_, err := n.Snapshot(n.ctx, request, func(p volumespec.Progress) { reported = append(reported, p.Bytes) })
+	n.ok(err)
+	n.same(data, n.data(to))
+	n.want(n.data(to), "du -k sparse", n.sh(data, "du -k sparse"))
+	if len(reported) < 3 || !slices.IsSorted(reported) {
+		t.Errorf("the progress was %v", reported)
+	}
 }
 
 func TestDockerSnapshotWritesOnlyChangedBlocks(t *testing.T) {

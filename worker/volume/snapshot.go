@@ -170,8 +170,8 @@ func (a *Agent) precopy(ctx context.Context, captures []capture, room *headroom,
 		c.headroom = room
 		if c.reflink { // it takes space later, as the volume changes
 			err = cmp.Or(os.RemoveAll(c.to.partial()), room.admit(ctx, c.to.data, 0, 0))
-		} else if err = c.reserve(ctx); err == nil {
-			err = a.pullLocal(ctx, c.from, c.pass)
+		} else {
+			err = a.copyLive(ctx, c)
 		}
 		if err != nil {
 			return err
@@ -179,6 +179,16 @@ func (a *Agent) precopy(ctx context.Context, captures []capture, room *headroom,
 		done += c.source.Apparent
 	}
 	return nil
+}
+
+func (a *Agent) copyLive(ctx context.Context, c capture) error {
+	if err := c.reserve(ctx); err != nil {
+		return err
+	}
+	if err := createPlaceholders(ctx, c.from.data, c.to); err != nil {
+		return err
+	}
+	return a.pullLocal(ctx, c.from, c.pass)
 }
 
 // complete makes the snapshots durable, and returns their sizes.
