@@ -24,6 +24,8 @@ import (
 type VariableEditor interface {
 	// Prepare changes nothing. It reads the cluster through the user's client.
 	Prepare(ctx context.Context, api *client.Client, edit stackvars.Edit) (stackvars.Deploy, error)
+	// KeepOnClone adds the variables that were set on a clone to the request that refreshes it, and returns their names.
+	KeepOnClone(ctx context.Context, api *client.Client, name string, r *stackspec.CloneRequest) ([]string, error)
 }
 
 // serviceVariables is the preview of an edit.

@@ -13,15 +13,12 @@ func cloneAction(r request, stack stackspec.Stack) action {
 	if c := stack.Clone; c != nil {
 		a := action{
 			ID: "refresh", Label: "Refresh", Title: "Refresh " + stack.Name + "?", Confirm: stack.Name,
-			Text: "Replaces its services and its data with those of " + c.Source + ". Its current data goes to the trash.",
+			Text: "Replaces its services and its data with those of " + c.Source + ". It keeps its own variables, and its current data goes to the trash.",
 			URL:  objectPath("stacks", stack.Name, "refresh"), Command: command("clone", c.Source, stack.Name),
 			Allowed: r.Identity.CanDeploy(stack.Name) && r.Identity.CanDeploy(c.Source),
 		}
-		switch {
-		case c.Temporary:
+		if c.Temporary {
 			a.Unavailable = "The cluster removes this clone after its test"
-		case len(c.OwnVariables) > 0:
-			a.Unavailable = "To keep its own variables, run: " + a.Command
 		}
 		return a
 	}
@@ -78,7 +75,13 @@ func refreshClone(ctx context.Context, r request) (outcome, error) {
 	if stack.Clone == nil {
 		return outcome{}, apierr.Conflict("stack %s is not a clone", stack.Name)
 	}
-	return startClone(ctx, r, stack.Name, stackspec.CloneRequest{Source: stack.Clone.Source})
+	request := stackspec.CloneRequest{Source: stack.Clone.Source}
+	if r.variables != nil { // the managers refuse a request that would lose any
+		if _, err := r.variables.KeepOnClone(ctx, r.Client, stack.Name, &request); err != nil {
+			return outcome{}, err
+		}
+	}
+	return startClone(ctx, r, stack.Name, request)
 }
 
 func startClone(ctx context.Context, r request, name string, request stackspec.CloneRequest) (outcome, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"shoal/api/client"
+	"shoal/api/stackspec"
 	"shoal/dashboard/stackvars"
 )
 
@@ -15,4 +16,9 @@ func (e Editor) Prepare(ctx context.Context, api *client.Client, edit stackvars.
 	change := Change{Stack: edit.Stack, Service: edit.Service, Stored: edit.Stored, Values: edit.Values}
 	d, err := Prepare(ctx, api, e.Loader, change)
 	return stackvars.Deploy{Request: d.Request, Notes: d.Notes, Warnings: d.Warnings, Mask: change.mask()}, err
+}
+
+// KeepOnClone implements pages.VariableEditor.
+func (e Editor) KeepOnClone(ctx context.Context, api *client.Client, name string, r *stackspec.CloneRequest) ([]string, error) {
+	return KeepOnClone(ctx, api, e.Loader, name, r)
 }
