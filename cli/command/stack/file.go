@@ -183,10 +183,13 @@ func writeCompose(ctx context.Context, s *command.Shell, name string, spec stack
 // portable takes out of services what only this cluster knows, and what a deploy
 // finds out anew.
 func portable(spec *stackspec.Spec) {
-	spec.Services = spec.AllServices()
-	spec.CloneJobs = nil
-	for i := range spec.Services {
-		s := &spec.Services[i]
+	portableServices(spec.Services)
+	portableServices(spec.CloneJobs)
+}
+
+func portableServices(services []stackspec.Service) {
+	for i := range services {
+		s := &services[i]
 		t := &s.TaskTemplate
 		t.ForceUpdate = 0
 		if t.Placement != nil {
