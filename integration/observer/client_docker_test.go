@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"shoal/integration/lab"
+	"shoal/internal/limit"
 )
 
 const (
@@ -29,6 +30,10 @@ const (
 	downloadChunks = 48
 	uploadBytes    = 128 << 10
 )
+
+// maxIdleTime keeps a POST off a connection that the proxy is closing. Go also pools connections that it has dialed but
+// not needed, and the proxy closes those when no header arrives.
+const maxIdleTime = limit.HeaderTime / 2
 
 // client sends requests through the proxies. It never repeats one.
 type client struct {
@@ -42,7 +47,7 @@ type client struct {
 func newClient(downloadChecksum uint32) *client {
 	return &client{
 		fresh:            &http.Transport{DialContext: dialWithSmallBuffer, DisableKeepAlives: true},
-		keptAlive:        &http.Transport{},
+		keptAlive:        &http.Transport{IdleConnTimeout: maxIdleTime},
 		downloadChecksum: downloadChecksum,
 		scheme:           "http",
 	}
