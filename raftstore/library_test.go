@@ -2,13 +2,16 @@ package raftstore
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"os"
+	"slices"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	gometrics "github.com/hashicorp/go-metrics"
 	"github.com/hashicorp/raft"
 )
 
@@ -35,6 +38,35 @@ func TestCandidatesDoNotShareAVote(t *testing.T) {
 				t.Errorf("vote for %s granted: %t", id, resp.Granted)
 			}
 		}
+	})
+}
+
+// slowDispatch pauses the leader's goroutine after it has handed entries to replication, as a busy host may.
+type slowDispatch struct{ gometrics.BlackholeSink }
+
+func (*slowDispatch) AddSampleWithLabels(key []string, _ float32, _ []gometrics.Label) {
+	if slices.Contains(key, "dispatchLog") {
+		time.Sleep(time.Millisecond) // virtual
+	}
+}
+
+// G19
+func TestPromotionCommitsAfterAnEarlyAcknowledgement(t *testing.T) {
+	config := &gometrics.Config{FilterDefault: true, TimerGranularity: time.Millisecond}
+	_, err := gometrics.NewGlobal(config, &slowDispatch{})
+	must(t, err)
+	defer gometrics.Shutdown()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		defer c.close()
+		s := c.leader()
+		c.open("n3")
+		must(t, s.AddNonvoter(t.Context(), "n3", "n3:2377"))
+		c.until("n3 has the log")(func() bool { p, err := s.peer("n3"); return err == nil && p.Reachable && p.Behind == 0 })
+		c.cut("n2")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		must(t, s.Promote(ctx, "n3"))
 	})
 }
 

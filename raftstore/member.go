@@ -129,7 +129,11 @@ func (s *Store) Promote(ctx context.Context, id string) error {
 		return fmt.Errorf("promote manager %s: it has not caught up with the log: %w", id, errdefs.ErrUnavailable)
 	}
 	return s.change(ctx, "promote manager "+id, func(r *raft.Raft) raft.IndexFuture {
-		return r.AddVoter(raft.ServerID(id), raft.ServerAddress(p.Addr), 0, 0)
+		promotion := r.AddVoter(raft.ServerID(id), raft.ServerAddress(p.Addr), 0, 0)
+		// raft sends the entry before it counts the new voter, and ignores an acknowledgement that arrives
+		// in between. If the quorum needs that voter, only a further entry commits the promotion.
+		r.Barrier(0)
+		return promotion
 	})
 }
 

@@ -26,6 +26,7 @@
 //	G16 replication resumes as soon as a follower returns           heartbeat.go
 //	G17 a disk error fails the store instead of the process         fault.go
 //	G18 a read error does not fall back to an older snapshot        check.go
+//	G19 a promotion that is acknowledged early still commits        member.go
 package raftstore
 
 import (
