@@ -76,6 +76,7 @@ func notOIF(name string) []expr.Any { return meta(expr.MetaKeyOIFNAME, expr.CmpO
 
 // ours is a link whose name begins as all of ours do.
 func iifOurs() []expr.Any    { return meta(expr.MetaKeyIIFNAME, expr.CmpOpEq, []byte(owned)) }
+func oifForeign() []expr.Any { return meta(expr.MetaKeyOIFNAME, expr.CmpOpNeq, []byte(owned)) }
 func iifForeign() []expr.Any { return meta(expr.MetaKeyIIFNAME, expr.CmpOpNeq, []byte(owned)) }
 
 func isFamily(f family) []expr.Any {

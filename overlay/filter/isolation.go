@@ -26,6 +26,7 @@ func (b *batch) isolate(w Want) {
 	add(iif(w.TunnelLink), oif(w.TunnelLink), accept()) // relayed between two nodes
 	b.dropStale(add)
 	add(loadIIF(), []expr.Any{&expr.Meta{Key: expr.MetaKeyOIFNAME, Register: second16}}, in(b.sets[setBridges]), accept())
+	add(loadIIF(), in(b.sets[setInternal]), refuse(unix.IPPROTO_TCP))
 	add(loadIIF(), in(b.sets[setInternal]), drop())
 	add(ctTranslated(), accept())
 	// The node that received the connection has translated it.
@@ -47,6 +48,7 @@ func (b *batch) isolate(w Want) {
 	input(loadIIF(), notIn(b.sets[setInternal]), accept())
 	input(ctEstablished(), accept())
 	input(ctTranslated(), accept())
+	input(refuse(unix.IPPROTO_TCP))
 	input(notProto(unix.IPPROTO_ICMP), notProto(unix.IPPROTO_ICMPV6), drop())
 }
 

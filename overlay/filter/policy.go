@@ -14,7 +14,7 @@ import (
 	"shoal/api/netpolicy"
 )
 
-// Policy drops the new connections to or from one local address that no rule allows. A map leads
+// Policy blocks the new connections to or from one local address that no rule allows. A map leads
 // from the address to its chain, so the cost of a connection does not grow with the number of policies.
 type Policy struct {
 	Addr   netip.Addr
@@ -141,6 +141,10 @@ func (b *batch) allow(c *nftables.Chain, p Policy) {
 				add(isFamily(f), fromContainer, peer, b.among(f, tasks), port, accept())
 			}
 		}
+	}
+	if p.Egress {
+		// A rule may learn of a new task a moment late, and the client's next attempt then passes. Rules for other addresses do not lag.
+		add(oifForeign(), refuse(unix.IPPROTO_TCP))
 	}
 	add(drop())
 }

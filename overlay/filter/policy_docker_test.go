@@ -3,10 +3,13 @@
 package filter
 
 import (
+	"errors"
 	"net"
 	"net/netip"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"shoal/api/netpolicy"
 )
@@ -19,6 +22,28 @@ func withPolicies(w Want, count int) Want {
 		w.Policies = append(w.Policies, Policy{Addr: addr, Rules: rules})
 	}
 	return w
+}
+
+func TestBlockedConnectionsToTheOutsideFailAtOnce(t *testing.T) {
+	internal := both()
+	internal.Internal = []string{"shoal_gw"}
+	for name, w := range map[string]Want{"internal network": internal, "egress policy": withPolicies(both(), 1)} {
+		t.Run(name, func(t *testing.T) {
+			y := newYard(t)
+			for _, server := range []string{"out", "host", "b1"} {
+				y.serve(server, "80")
+			}
+			apply(t, newFilter(t), w)
+			for _, to := range []string{"192.0.2.9:80", "192.0.2.1:80"} {
+				if _, err := y.open("c", to); !errors.Is(err, unix.ECONNREFUSED) {
+					t.Errorf("connection to %s: %v, want a refusal", to, err)
+				}
+			}
+			if _, err := y.open("c", "10.252.1.2:80"); err != nil {
+				t.Errorf("connection to a task: %v", err)
+			}
+		})
+	}
 }
 
 // BenchmarkPolicyConnections compares new connections to a VIP with 1,000 policies on the node and with none.
