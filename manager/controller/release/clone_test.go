@@ -243,6 +243,10 @@ func TestOpenCloneGetsNoFurtherVariableOfItsSource(t *testing.T) {
 
 		c.deploys(stackspec.Deployed, withVariable("VERSION", "v2.0", stackspec.FromShell))
 		c.post(testStack, renamed(withVariable("VERSION", "v2.0", stackspec.FromShell)))
+		c.deploys(stackspec.Deployed, withVariable("IMAGE", "web:v2.0", stackspec.FromShell))
+		c.post(testStack, renamed(withVariable("IMAGE", "web:v2.0", stackspec.FromShell)))
+		c.deploys(stackspec.Deployed, withVariable("PASSWORD", "web", stackspec.FromShell))
+		c.refused(testStack, renamed(withVariable("PASSWORD", "web", stackspec.FromShell)), "shoal env set test PASSWORD")
 	})
 }
 
@@ -258,6 +262,12 @@ func TestOpenCloneGetsNoFurtherSecretOfItsSource(t *testing.T) {
 		c.refused(testStack, rotated, "shoal secret set test_key FILE")
 		c.post("/shoal/v1/secrets/test_key/set", api.ValueSetRequest{Data: []byte("second")})
 		c.post(testStack, rotated)
+
+		c.deploys(stackspec.Deployed, stackOf("web:1", password("shop_mail", "live")))
+		extended := renamed(stackOf("web:2", password("shop_mail", "live")))
+		c.refused(testStack, extended, "shoal secret create --label com.docker.stack.namespace=test test_mail FILE")
+		c.post("/secrets/create", swarm.SecretSpec{Name: "test_mail", Labels: map[string]string{stackspec.Label: "test"}, Data: []byte("live")})
+		c.post(testStack, extended)
 	})
 }
 

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"path"
 	"slices"
 	"strings"
 
@@ -23,7 +24,11 @@ func (p *StackPlan) refuseValuesOfSource() {
 		p.faults.Add("variable", name, apierr.Conflict(refusal, c.Source, "env set "+c.Stack+" "+name))
 	}
 	for _, name := range p.secretsOfSource(c) {
-		p.faults.Add("secret", name, apierr.Conflict(refusal, c.Source, "secret set "+name+" FILE"))
+		command := "secret set"
+		if p.base.SecretByName(name) == nil {
+			command = "secret create --label " + stackspec.Label + "=" + c.Stack
+		}
+		p.faults.Add("secret", name, apierr.Conflict(refusal, c.Source, command+" "+name+" FILE"))
 	}
 }
 
@@ -32,20 +37,26 @@ func (p *StackPlan) variablesOfSource(c *state.Clone) (names []string) {
 	theirs := query.Deref(Inputs(p.base, c.Source)).Variables
 	for _, variable := range query.Deref(p.inputs).Variables {
 		isKept := slices.ContainsFunc(had, func(old stackspec.Variable) bool { return old.Name == variable.Name && old.Value == variable.Value })
-		isAccepted := isKept || variable.IsOverride()
-		if !isAccepted && !p.isPartOfImageName(variable.Value) && query.IsShared(variable, theirs) {
+		isAccepted := isKept || variable.IsOverride() || variable.Value == ""
+		if !isAccepted && !p.isImageVersion(variable.Value) && query.IsShared(variable, theirs) {
 			names = append(names, variable.Name)
 		}
 	}
 	return slices.Compact(names)
 }
 
-// isPartOfImageName is true of a version, which each release brings to both stacks, and of the empty value.
-func (p *StackPlan) isPartOfImageName(value string) bool {
+// isImageVersion is true of a value that selects the version of an image, which each release brings to both stacks.
+func (p *StackPlan) isImageVersion(value string) bool {
 	return slices.ContainsFunc(p.spec.Services, func(s stackspec.Service) bool {
 		image, _, _ := strings.Cut(query.Deref(s.TaskTemplate.ContainerSpec).Image, "@")
-		return strings.Contains(image, value) || strings.Contains(s.Labels[stackspec.ImageLabel], value)
+		return isVersionOf(image, value) || isVersionOf(s.Labels[stackspec.ImageLabel], value)
 	})
+}
+
+// isVersionOf is false of the repository alone, because a name such as "postgres" is also a common password.
+func isVersionOf(image, value string) bool {
+	_, version, hasVersion := strings.Cut(path.Base(image), ":")
+	return hasVersion && (value == image || strings.Contains(version, value))
 }
 
 // secretsOfSource leaves out shipped files, and the secrets that hold a variable.
