@@ -47,8 +47,20 @@ func failedClones(f facts) (found []condition) {
 		c := ofStack(clone.Stack, "deploy/"+state.StackSubject(clone.Stack))
 		c.summary = "stack " + clone.Source + " could not be cloned as " + clone.Stack
 		c.cause = clone.Message
-		c.fix = "shoal clone " + clone.Source + " " + clone.Stack + ` # after a correction; or run "shoal stack rm --volumes ` + clone.Stack + `"`
+		c.fix = cloneCommand(clone) + ` # after a correction; or run "shoal stack rm --volumes ` + clone.Stack + `"`
 		found = append(found, c)
 	}
 	return found
+}
+
+// cloneCommand repeats the request of a clone. Its hosts are kept without a flag.
+func cloneCommand(clone *state.Clone) string {
+	command := "shoal clone"
+	if clone.Backup != "" {
+		command += " --backup " + clone.Backup
+	}
+	if clone.SkipsJobs {
+		command += " --skip-jobs"
+	}
+	return command + " " + clone.Source + " " + clone.Stack
 }
