@@ -103,6 +103,17 @@ func TestSummaryHasCloneJobs(t *testing.T) {
 	}
 }
 
+func TestSummaryHasTheSecretOfACloneJob(t *testing.T) {
+	spec := func(id string) stackspec.Spec {
+		job := summaryService("mask", "db:1", 0)
+		job.TaskTemplate.ContainerSpec.Secrets = []*swarm.SecretReference{{SecretID: id, SecretName: "salt"}}
+		return stackspec.Spec{CloneJobs: []stackspec.Service{job}, Secrets: []swarm.SecretSpec{{Name: "salt"}}}
+	}
+	if got := Summary(spec("first"), spec("second")); len(got) != 1 || !strings.HasPrefix(got[0], "secret salt: ") {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestServicesWithTheSameChangeShareALine(t *testing.T) {
 	got := summarize([]Part{
 		{Name: "service a", To: 1},

@@ -99,7 +99,7 @@ func values(spec stackspec.Spec) map[string]string {
 	for _, c := range spec.Configs {
 		ids["config "+c.Name] = ""
 	}
-	for _, s := range spec.Services {
+	for _, s := range spec.AllServices() {
 		c := s.TaskTemplate.ContainerSpec
 		if c == nil {
 			continue

@@ -136,7 +136,7 @@ func stackDiff(s *command.Shell) *command.Command {
 // and not with each revision.
 func fillConfigs(ctx context.Context, api *client.Client, spec *stackspec.Spec) error {
 	ids := map[string]string{}
-	for _, service := range spec.Services {
+	for _, service := range spec.AllServices() {
 		if c := service.TaskTemplate.ContainerSpec; c != nil {
 			for _, ref := range c.Configs {
 				ids[ref.ConfigName] = ref.ConfigID
