@@ -228,14 +228,5 @@ func (p *planner) foresee() (*deploy.StackPlan, error) {
 		}
 	}
 	p.clone.IsPrepared = !p.clone.SkipsJobs
-	jobs := p.preparingJobs()
-	plan, err := p.deploy(slices.Concat(p.pendingServices(), jobs))
-	if err != nil {
-		return nil, err
-	}
-	plan.Out.Actions = slices.DeleteFunc(plan.Out.Actions, func(a stackspec.Action) bool {
-		isListedAsService := slices.ContainsFunc(jobs, func(job stackspec.Service) bool { return p.name(job.Name) == a.Name })
-		return a.Kind == deploy.CloneJobKind && isListedAsService
-	})
-	return plan, nil
+	return p.deploy(slices.Concat(p.pendingServices(), p.preparingJobs()))
 }

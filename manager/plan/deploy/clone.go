@@ -170,24 +170,28 @@ func setCloneJobs(r *state.StackRevision, jobs []stackspec.Service) {
 	}
 }
 
-// CloneJobKind is the kind of the actions that store a job for clones.
-const CloneJobKind = "clone job"
+// cloneJobKind is the kind of the actions that store a job for clones.
+const cloneJobKind = "clone job"
 
 // compareCloneSettings makes a revision of a change that touches no object.
 func (p *StackPlan) compareCloneSettings() {
 	old := currentRevision(p.base, p.stack)
 	had := cloneJobsOf(&old)
 	for _, job := range p.spec.CloneJobs {
+		isListedAsService := slices.ContainsFunc(p.Out.Actions, func(a stackspec.Action) bool {
+			return a.Kind == string(state.KindService) && a.Name == job.Name && a.Action != stackspec.Keep
+		})
 		switch i := slices.IndexFunc(had, func(s stackspec.Service) bool { return s.Name == job.Name }); {
+		case isListedAsService:
 		case i < 0:
-			p.act(CloneJobKind, job.Name, stackspec.Create)
+			p.act(cloneJobKind, job.Name, stackspec.Create)
 		case !state.SameJSON(had[i], job):
-			p.act(CloneJobKind, job.Name, stackspec.Update)
+			p.act(cloneJobKind, job.Name, stackspec.Update)
 		}
 	}
 	for _, job := range had {
 		if !slices.ContainsFunc(p.spec.CloneJobs, func(s stackspec.Service) bool { return s.Name == job.Name }) {
-			p.act(CloneJobKind, job.Name, stackspec.Remove)
+			p.act(cloneJobKind, job.Name, stackspec.Remove)
 		}
 	}
 	if old.Spec.Rehearse != p.spec.Rehearse {
