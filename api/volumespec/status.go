@@ -50,6 +50,8 @@ type Volume struct {
 	Backups       *BackupStatus   `json:",omitempty"` // if it has a backup schedule
 	BackupTo      string          `json:",omitempty"` // the repository of that schedule
 	BackupOff     bool            `json:",omitempty"` // it has none, because a user has turned its backups off
+	// BackupPostponedUntil is when the first backup starts at the latest, while a new volume has no running task.
+	BackupPostponedUntil time.Time `json:",omitzero"`
 
 	Disk *DiskStatus `json:",omitempty"` // of a CSI driver
 }

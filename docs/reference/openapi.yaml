@@ -6940,6 +6940,9 @@ components:
           type: string
         BackupOff:
           type: boolean
+        BackupPostponedUntil:
+          format: date-time
+          type: string
         BackupTo:
           type: string
         Backups:

@@ -81,8 +81,8 @@ func TestSetupDoesNotWaitForTheNewVolumeOfARemovedService(t *testing.T) {
 	r := volumespec.RepositoryStatus{Name: "offsite"}
 	volume := func(ref string, age time.Duration, services ...string) volumespec.Volume {
 		return volumespec.Volume{
-			Ref: ref, Phase: volumespec.Ready, CreatedAt: now.Add(-age), Slots: []string{"db.1"}, Services: services,
-			BackupTo: r.Name, Backups: &volumespec.BackupStatus{},
+			Ref: ref, Phase: volumespec.Ready, Services: services,
+			BackupTo: r.Name, Backups: &volumespec.BackupStatus{}, BackupPostponedUntil: now.Add(volumespec.MaxFirstStart - age),
 		}
 	}
 	due := dueBackupsOf(r, []volumespec.Volume{volume("used", time.Minute, "db"), volume("old", time.Hour), volume("new", time.Minute)}, nil, now)

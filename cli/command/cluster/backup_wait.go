@@ -94,18 +94,11 @@ func dueBackupsOf(r volumespec.RepositoryStatus, volumes []volumespec.Volume, op
 		hasData := v.Phase != volumespec.Pending
 		switch {
 		case v.BackupTo != r.Name || v.Backups == nil || !hasData:
-		case awaitsRemovedService(v, now):
+		case len(v.Services) == 0 && now.Before(v.BackupPostponedUntil):
 			due.postponed = append(due.postponed, v.Ref)
 		default:
 			add(v.Ref, *v.Backups, pendingBackup(v))
 		}
 	}
 	return due
-}
-
-// awaitsRemovedService reports whether the managers postpone a first backup, because a failed deploy may have left half a database.
-func awaitsRemovedService(v volumespec.Volume, now time.Time) bool {
-	hasLostService := len(v.Slots) > 0 && len(v.Services) == 0
-	isNew := v.Backups.Last.ID == "" && now.Sub(v.CreatedAt) < volumespec.MaxFirstStart
-	return hasLostService && isNew
 }

@@ -8,6 +8,8 @@ import (
 
 	"shoal/api/jobspec"
 	"shoal/api/volumespec"
+	"shoal/core/taskstate"
+	"shoal/manager/task/binding"
 	"shoal/raftstore/state"
 )
 
@@ -209,4 +211,21 @@ func RepositoryUsing(v *state.View, secretID string) string {
 		}
 	}
 	return ""
+}
+
+// AwaitsTaskUntil returns until when the first copy of a volume that is between tasks is postponed, or else zero.
+func AwaitsTaskUntil(v *state.View, p *state.PersistentVolume) time.Time {
+	for t := range v.TasksOfVolume(p.ID) {
+		if t.Status.State == taskstate.Running {
+			return time.Time{}
+		}
+	}
+	services := binding.Services(v, p)
+	wantsTask := func(s *state.Service) bool { return IsLongRunning(s) && !s.Stopped }
+	isIdle := len(services) > 0 && !slices.ContainsFunc(services, wantsTask)
+	// Without a slot, the volume is a clone or a restored one, and may already have its data.
+	if isIdle || len(p.Slots) == 0 {
+		return time.Time{}
+	}
+	return p.CreatedAt.Add(volumespec.MaxFirstStart)
 }

@@ -169,6 +169,9 @@ func PresentVolume(v *state.View, p *state.PersistentVolume, usage Usage) volume
 		_, problem := s.recordedProblem()
 		out.Backups, out.Message = &s.Record.BackupStatus, cmp.Or(out.Message, problem)
 		out.BackupTo = s.Policy.To
+		if s.Record.Last.ID == "" {
+			out.BackupPostponedUntil = AwaitsTaskUntil(v, p)
+		}
 	}
 	out.BackupOff = out.Backups == nil && IsLeftOutOfBackups(v, p)
 	if used, ok := usage(p.ID); ok {

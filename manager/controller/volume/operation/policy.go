@@ -259,18 +259,12 @@ func (pl *Planner) awaitsFirstStart(p *state.PersistentVolume, since time.Time) 
 	if pl.now.Sub(since) >= volumespec.MaxFirstStart {
 		return false
 	}
-	running := false
 	for t := range pl.v.TasksOfVolume(p.ID) {
 		if t.Desired < taskstate.Shutdown && t.Status.State < taskstate.Running {
 			return true
 		}
-		running = running || t.Status.State == taskstate.Running
 	}
-	services := binding.Services(pl.v, p)
-	wantsTask := func(s *state.Service) bool { return query.IsLongRunning(s) && !s.Stopped }
-	isIdle := len(services) > 0 && !slices.ContainsFunc(services, wantsTask)
-	// Without a slot, the volume is a clone or a restored one, and may already have its data.
-	return !running && !isIdle && len(p.Slots) > 0 && pl.now.Sub(p.CreatedAt) < volumespec.MaxFirstStart
+	return pl.now.Before(query.AwaitsTaskUntil(pl.v, p))
 }
 
 // snapshotSet returns p, followed by the volumes of its tasks whose scheduled snapshots are due at the same times.

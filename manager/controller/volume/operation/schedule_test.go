@@ -47,6 +47,10 @@ func TestFirstCopiesWaitForAStartingTask(t *testing.T) {
 			w.Put(&task)
 			elapse(time.Minute)
 			w.wantBackups("db")
+			noUsage := func(string) (int64, bool) { return 0, false }
+			if v := query.PresentVolume(w.View(), w.volume("db"), noUsage); !v.BackupPostponedUntil.After(time.Now()) {
+				t.Errorf("the status says that the backup is postponed until %s", v.BackupPostponedUntil)
+			}
 			next.ID, next.Status.State = "second", taskstate.Running
 			w.Put(&next)
 		},
