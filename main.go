@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"shoal/cli"
+	_ "shoal/internal/firstgc"
 )
 
 // version is also that of the packages, and the first one in CHANGELOG.md. make VERSION=… overrides it.

@@ -78,6 +78,9 @@ func TestOnlyTheCommandLinePrintsAndExits(t *testing.T) {
 
 func TestNoInitFunctions(t *testing.T) {
 	for _, f := range goFiles(t) {
+		if f.pkg == "internal/firstgc" { // its job is to precede the libraries' initialization
+			continue
+		}
 		for _, d := range f.ast.Decls {
 			if fn, ok := d.(*ast.FuncDecl); ok && fn.Recv == nil && fn.Name.Name == "init" {
 				t.Errorf("%s:%d: init runs before main can decide anything; call it from New", f.path, f.line(fn.Pos()))
