@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"bytes"
 	"context"
 	"encoding/gob"
 	"errors"
@@ -14,15 +15,16 @@ import (
 	"syscall"
 	"time"
 
+	"shoal/internal/host/dormant"
 	"shoal/internal/host/helperproc"
 )
 
 // Standby describes the process that answers queries while the daemon is down.
 //
-// It inherits the server's sockets and receives each table through a pipe. When
-// the pipe closes, it serves the last table. The next daemon binds the same
-// port, which keeps NAT entries valid, and replaces the lease file; the process
-// exits when that file no longer names it.
+// It inherits the server's sockets and receives each table through a pipe. It is
+// dormant until the pipe closes, and then serves the last table; queries wait in the
+// sockets while it starts. The next daemon binds the same port, which keeps NAT entries
+// valid, and replaces the lease file; the process exits when that file no longer names it.
 type Standby struct {
 	// Args make this program call RunStandby. The lease file is appended.
 	Args []string
@@ -98,10 +100,9 @@ func (s *Server) runStandby(ctx context.Context, k *sockets) error {
 
 // feed sends each new table until ctx ends, and the final one then.
 func (s *Server) feed(ctx context.Context, pipe *os.File, exited <-chan error) error {
-	encoder := gob.NewEncoder(pipe)
 	for {
 		final := ctx.Err() != nil
-		if err := errors.Join(pipe.SetWriteDeadline(time.Now().Add(feedTimeout)), encoder.Encode(snapshotOf(s.table.Load()))); err != nil || final {
+		if err := sendTable(pipe, s.table.Load()); err != nil || final {
 			return err
 		}
 		select {
@@ -117,6 +118,18 @@ func (s *Server) feed(ctx context.Context, pipe *os.File, exited <-chan error) e
 	}
 }
 
+func sendTable(pipe *os.File, t *Table) error {
+	var message bytes.Buffer
+	if err := gob.NewEncoder(&message).Encode(snapshotOf(t)); err != nil {
+		return err
+	}
+	if err := pipe.SetWriteDeadline(time.Now().Add(feedTimeout)); err != nil {
+		return err
+	}
+	_, err := pipe.Write(dormant.Frame(message.Bytes()))
+	return err
+}
+
 func (sb Standby) start(pipe *os.File, k *sockets) (cmd *exec.Cmd, err error) {
 	files := []*os.File{pipe}
 	for _, socket := range []syscall.Conn{k.udp, k.tcp.(*net.TCPListener)} {
@@ -127,7 +140,8 @@ func (sb Standby) start(pipe *os.File, k *sockets) (cmd *exec.Cmd, err error) {
 		defer file.Close()
 		files = append(files, file)
 	}
-	return helperproc.Start("shoal-dns", filepath.Dir(sb.Lease), append(slices.Clone(sb.Args), sb.Lease), files)
+	args := append(slices.Clone(sb.Args), sb.Lease)
+	return helperproc.StartWithEnv("shoal-dns", filepath.Dir(sb.Lease), args, append(os.Environ(), dormant.Env), files)
 }
 
 func control(raw syscall.RawConn, f func(fd int) error) (err error) {

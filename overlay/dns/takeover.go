@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"bytes"
 	"context"
 	"encoding/gob"
 	"errors"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"shoal/internal/host/dormant"
 )
 
 // leasePoll is how often a serving standby process checks its lease.
@@ -65,12 +68,12 @@ func RunStandby(leaseFile string) error {
 	if err != nil {
 		return err
 	}
-	for decoder := gob.NewDecoder(os.NewFile(3, "tables")); ; {
-		var next snapshot
-		if decoder.Decode(&next) != nil {
-			break // the daemon has exited
+	if message := dormant.LastMessage(); message != nil {
+		var last snapshot
+		if err := gob.NewDecoder(bytes.NewReader(message)).Decode(&last); err != nil {
+			return fmt.Errorf("decode the table: %w", err)
 		}
-		s.Set(next.table())
+		s.Set(last.table())
 	}
 	k, err := inheritedSockets()
 	if err != nil {
