@@ -32,6 +32,7 @@ import (
 	"shoal/internal/tick"
 	"shoal/internal/wakeup"
 	"shoal/overlay/dns"
+	"shoal/overlay/filter"
 	"shoal/overlay/hold"
 )
 
@@ -165,7 +166,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	g.Go(func() error { return p.parts.source.Run(ctx, func() { wakeup.Send(p.wake) }) })
 	g.Go(func() error { return p.parts.names.Run(ctx) })
 	g.Go(func() error { return p.parts.holder.Run(ctx) })
-	g.Go(func() error { return p.parts.paths.Probe(ctx, p.steer) })
+	g.Go(func() error { return p.parts.paths.Probe(ctx, filter.ReadUsed, p.steer) })
 	g.Go(func() error { return p.loop(ctx) })
 	return g.Wait()
 }

@@ -48,11 +48,21 @@ func (p *planner) paths() {
 		p.rule(link.Rule{Priority: ruleNoReply, IIF: TunnelLink, Goto: ruleEnd})
 		p.w.viaTunnel = map[string]netip.Addr{}
 	}
+	serving := map[string]int{}
+	for _, e := range p.known.Endpoints {
+		if e.Serving || e.Candidate {
+			serving[e.NodeID]++
+		}
+	}
 	for _, peer := range sorted(p.known.Peers) {
 		if peer.NodeID == p.nodeID || peer.Index == 0 {
 			continue
 		}
 		path := peerpath.Peer{NodeID: peer.NodeID, IsManager: peer.Manager, WaitsLonger: p.self.Index > peer.Index}
+		path.Addr = peer.Addr
+		path.Tasks = serving[peer.NodeID]
+		// A manager gets the probes of all nodes anyway, and the NAT in front of a node forgets a flow that is idle.
+		path.IsAlwaysWatched = p.self.Manager || peer.ViaTunnel || p.self.ViaTunnel
 		path.FullSize = min(p.meshMTU(), DefaultMTU)
 		if p.sendsEncrypted() {
 			path.FullSize += vxlanOver4

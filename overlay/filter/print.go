@@ -103,24 +103,17 @@ func rulesOf(table string) ([][]byte, error) {
 	return slices.DeleteFunc(rules, func(m []byte) bool { return attr(m, unix.NFTA_RULE_TABLE) != table }), nil
 }
 
-func (p print) addSet(name string) error {
-	table := TableName
-	if name == mapZones {
-		table = ZonesName
-	}
+// elementsIn returns the attributes of each element of a set.
+func elementsIn(table, name string) (elements [][]byte, _ error) {
 	messages, err := ask(unix.NFT_MSG_GETSETELEM, unix.NFT_MSG_NEWSETELEM, unix.NLM_F_DUMP,
 		nl.NewRtAttr(unix.NFTA_SET_ELEM_LIST_TABLE, nl.ZeroTerminated(table)), nl.NewRtAttr(unix.NFTA_SET_ELEM_LIST_SET, nl.ZeroTerminated(name)))
 	if err != nil {
-		if isGone(err) {
-			return nil
-		}
-		return fmt.Errorf("nftables: list set %s: %w", name, err)
+		return nil, fmt.Errorf("nftables: list set %s: %w", name, err)
 	}
-	var elements []string
 	for _, m := range messages {
 		attrs, err := nl.ParseRouteAttr(m[4:])
 		if err != nil {
-			return fmt.Errorf("nftables: read set %s: %w", name, err)
+			return nil, fmt.Errorf("nftables: read set %s: %w", name, err)
 		}
 		for _, a := range attrs {
 			if a.Attr.Type&nl.NLA_TYPE_MASK != unix.NFTA_SET_ELEM_LIST_ELEMENTS {
@@ -128,12 +121,31 @@ func (p print) addSet(name string) error {
 			}
 			list, err := nl.ParseRouteAttr(a.Value)
 			if err != nil {
-				return fmt.Errorf("nftables: read set %s: %w", name, err)
+				return nil, fmt.Errorf("nftables: read set %s: %w", name, err)
 			}
 			for _, e := range list {
-				elements = append(elements, string(e.Value))
+				elements = append(elements, e.Value)
 			}
 		}
+	}
+	return elements, nil
+}
+
+func (p print) addSet(name string) error {
+	table := TableName
+	if name == mapZones {
+		table = ZonesName
+	}
+	list, err := elementsIn(table, name)
+	if err != nil {
+		if isGone(err) {
+			return nil
+		}
+		return err
+	}
+	var elements []string
+	for _, e := range list {
+		elements = append(elements, string(e))
 	}
 	sort.Strings(elements) // sets have no order
 	h := sha256.New()

@@ -219,6 +219,7 @@ func (b *batch) guard(w Want) {
 	out := b.chain("guard_out", nftables.ChainTypeFilter, nftables.ChainHookOutput, prioGuard)
 	out(oif("lo"), accept())
 	out(proto(unix.IPPROTO_UDP), dport(uint16(w.SealedPort)), notOIF(w.TunnelLink), drop()) //nolint:gosec // a port
+	b.noteUsed(w, out)
 }
 
 // markSpace are the bits of a mark that say that it is ours.

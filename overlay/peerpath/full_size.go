@@ -24,6 +24,8 @@ func (f *fullSize) isDue(now time.Time) bool {
 	return f.bytes > 0 && now.Sub(f.passedAt) >= fullSizePeriod
 }
 
+func (f *fullSize) hasPassed() bool { return f.bytes == 0 || !f.passedAt.IsZero() && f.misses == 0 }
+
 func (f *fullSize) isDropped() bool { return f.misses >= fullSizeMisses }
 
 // RetestFullSize makes a full-size probe due on every path.

@@ -95,27 +95,39 @@ func (t *Tracker) PingManagers() {
 func (t *Tracker) ping(addrs []netip.Addr) {
 	now := time.Now()
 	for _, addr := range addrs {
-		probe := echoRequest
-		if t.hears(addr, now) {
-			probe = confirmingRequest
+		for _, probe := range t.probesOf(addr, now) {
+			t.socket.send(probe, addr)
 		}
-		if size := t.FullSizeProbe(addr, now); size > ipHeaderBytes+len(probe) {
-			padded := make([]byte, size-ipHeaderBytes) // zeros do not change the checksum
-			copy(padded, probe)
-			t.socket.send(padded, addr)
-		}
-		t.socket.send([]byte(probe), addr)
 	}
 }
 
+// probesOf returns the probe for an address, preceded by a full-size one if that is due.
+func (t *Tracker) probesOf(addr netip.Addr, now time.Time) (probes [][]byte) {
+	probe := echoRequest
+	if t.hears(addr, now) {
+		probe = confirmingRequest
+	}
+	if size := t.FullSizeProbe(addr, now); size > ipHeaderBytes+len(probe) {
+		padded := make([]byte, size-ipHeaderBytes) // zeros do not change the checksum
+		copy(padded, probe)
+		probes = append(probes, padded)
+	}
+	return append(probes, []byte(probe))
+}
+
 // Probe pings the peers and records what arrives, until ctx ends. It calls afterTick after each round of pings.
-func (t *Tracker) Probe(ctx context.Context, afterTick func()) error {
+// readUsed returns the recent destinations of the containers' traffic. While it fails, all paths count as used.
+func (t *Tracker) Probe(ctx context.Context, readUsed func() (map[netip.Addr]bool, error), afterTick func()) error {
 	if err := t.socket.open(); err != nil {
 		return err
 	}
 	defer t.socket.close()
 	for tick.Wait(ctx, Tick) == nil {
 		t.Receive()
+		if t.dependsOnUse() {
+			used, err := readUsed()
+			t.Used(func(addr netip.Addr) bool { return used[addr] || err != nil }, time.Now())
+		}
 		t.ping(t.Probes(time.Now()))
 		afterTick()
 	}

@@ -12,10 +12,11 @@ import (
 func (t *Tracker) Probes(now time.Time) (due []netip.Addr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.restIdlePaths(now)
 	for range t.targets {
 		t.nextTarget = (t.nextTarget + 1) % len(t.targets)
 		addr := t.targets[t.nextTarget]
-		if e := t.evidence[addr]; t.isDue(e, now) {
+		if e := t.evidence[addr]; !e.restedAt.Equal(now) && t.isDue(e, now) {
 			e.probedAt = now
 			e.unanswered++
 			due = append(due, addr)
@@ -53,6 +54,9 @@ func (t *Tracker) Asked(from netip.Addr, confirms bool, now time.Time) {
 	// A peer that probes more often gets no replies, perhaps because this host ignores pings.
 	// It depends on the probes of this node.
 	isSatisfied := now.Sub(e.askedAt) >= t.silenceLimit()/2-Tick/2
+	if !isSatisfied {
+		e.watchUntil(now.Add(t.silenceLimit()))
+	}
 	e.relievedAt = time.Time{}
 	if confirms && isSatisfied {
 		e.relievedAt = now

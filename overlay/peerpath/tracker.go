@@ -35,6 +35,13 @@ type Peer struct {
 	FullSize     int  // of the largest IP packet that containers cause on the path of their traffic
 	IsManager    bool // it forwards for other peers
 
+	// Addr is the destination of unencrypted traffic to it.
+	Addr netip.Addr
+	// Tasks is the number of its tasks that serve. When that changes, the path is about to be used.
+	Tasks int
+	// IsAlwaysWatched is for a path that must be probed while it carries no traffic. IsManager implies it.
+	IsAlwaysWatched bool
+
 	// WaitsLonger is set at one end of each pair. Two handshakes that cross both fail, and one probe serves both ends.
 	WaitsLonger bool
 
@@ -73,6 +80,13 @@ type evidence struct {
 	relievedAt        time.Time // askedAt, if that probe has made one of this node unnecessary
 	waitsLonger       bool
 	unanswered        int // probes since confirmedAt
+
+	// These let an idle path rest.
+	isAlwaysWatched bool
+	tasks           int
+	peerAddr        netip.Addr
+	watchedUntil    time.Time
+	restedAt        time.Time // of the last tick in which it rested
 }
 
 // Set replaces the peers, and keeps what is known of those that stay.
@@ -91,11 +105,7 @@ func (t *Tracker) Set(peers []Peer, now time.Time) {
 				continue
 			}
 			t.targets = append(t.targets, addr)
-			t.evidence[addr] = oldEvidence[addr]
-			if t.evidence[addr] == nil {
-				t.evidence[addr] = &evidence{addedAt: now}
-			}
-			t.evidence[addr].waitsLonger = p.WaitsLonger
+			t.evidence[addr] = oldEvidence[addr].updated(p, now)
 		}
 		if e := t.evidence[p.dataAddr()]; e != nil && e.fullSize.bytes != p.FullSize {
 			e.fullSize = fullSize{bytes: p.FullSize, misses: e.fullSize.misses} // until a probe of that size passes
@@ -105,6 +115,21 @@ func (t *Tracker) Set(peers []Peer, now time.Time) {
 		}
 	}
 	t.chooseRelays(now)
+}
+
+// updated returns the evidence for an address of p. e may be nil.
+func (e *evidence) updated(p Peer, now time.Time) *evidence {
+	if e == nil {
+		e = &evidence{addedAt: now}
+	}
+	if e.tasks != p.Tasks || e.peerAddr != p.Addr {
+		e.watchUntil(now.Add(sampleInterval))
+	}
+	e.tasks = p.Tasks
+	e.peerAddr = p.Addr
+	e.waitsLonger = p.WaitsLonger
+	e.isAlwaysWatched = p.IsAlwaysWatched || p.IsManager
+	return e
 }
 
 // SetEncryption records the step that is in effect.
@@ -156,7 +181,7 @@ func (t *Tracker) Best(matches func(Peer) bool, now time.Time) (receives, sends 
 		if !matches(p) || !t.isHeard(p.dataAddr(), now) {
 			continue
 		}
-		if now.Sub(t.evidence[p.dataAddr()].confirmedAt) < t.silenceLimit() {
+		if e := t.evidence[p.dataAddr()]; e.silenceSince(e.confirmedAt, now) < t.silenceLimit() {
 			return true, true
 		}
 		receives = true
@@ -174,7 +199,7 @@ func (t *Tracker) Broken(now time.Time) (nodeIDs []string) {
 		if e == nil || e.heardAt.IsZero() || e.unanswered < minUnanswered {
 			continue
 		}
-		if min(now.Sub(e.confirmedAt), now.Sub(e.addedAt)) >= t.silenceLimit() {
+		if min(e.silenceSince(e.confirmedAt, now), now.Sub(e.addedAt)) >= t.silenceLimit() {
 			nodeIDs = append(nodeIDs, p.NodeID)
 		}
 	}
@@ -234,7 +259,7 @@ func (t *Tracker) silenceLimit() time.Duration { return silentRounds * t.round()
 
 func (t *Tracker) isHeard(addr netip.Addr, now time.Time) bool {
 	e := t.evidence[addr]
-	return e != nil && !e.heardAt.IsZero() && now.Sub(e.heardAt) < t.silenceLimit()
+	return e != nil && !e.heardAt.IsZero() && e.silenceSince(e.heardAt, now) < t.silenceLimit()
 }
 
 // isSilent differs from !isHeard for an address that is new.

@@ -228,6 +228,7 @@ func TestBrokenPaths(t *testing.T) {
 	}
 	for range tracker.silenceLimit() / Tick {
 		now = now.Add(Tick)
+		tracker.Used(func(netip.Addr) bool { return true }, now)
 		tracker.Probes(now)
 	}
 	tracker.Heard(peers[0].Mesh, true, now)
