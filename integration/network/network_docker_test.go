@@ -49,6 +49,7 @@ func TestNetworks(t *testing.T) {
 		{"a full network says so and fills what becomes free", fullNetwork},
 		{"no client waits for ever for a frozen host", frozenHost},
 		{"networks go with the last task", networksGo},
+		{"no path counts as used without traffic", idlePaths},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { part.run(t, s) }) {
 			return
@@ -85,6 +86,20 @@ func names(t *testing.T, s *harness.Site) {
 	}
 }
 
+// usedPaths returns the set that decides which paths a worker probes, and its size.
+func usedPaths(t *testing.T, h *lab.Host) (set string, size int) {
+	t.Helper()
+	set = harness.OnHost(t, h, "nft list set inet shoal used_ipv4_addr")
+	return set, strings.Count(set, "expires")
+}
+
+func idlePaths(t *testing.T, s *harness.Site) {
+	harness.WaitFor(t, "all paths to be idle", func() (string, bool) {
+		set, paths := usedPaths(t, s.Host(5))
+		return set, paths == 0
+	})
+}
+
 func serviceAddress(t *testing.T, s *harness.Site) {
 	vip := s.VIP(t, "web", "front")
 	for _, h := range s.Hosts() {
@@ -97,6 +112,12 @@ func serviceAddress(t *testing.T, s *harness.Site) {
 			return fmt.Sprint(seen, err), len(seen) == 5
 		})
 	}
+	sender := s.Host(5)
+	harness.WaitFor(t, "traffic to mark the paths to all other nodes as used", func() (string, bool) {
+		_, err := s.Exec(t, sender, "client", "get", "http://"+vip+":8080/", "40")
+		set, paths := usedPaths(t, sender)
+		return fmt.Sprint(set, err), paths == len(s.Hosts())-1
+	})
 	// A task that asks its own service is answered by itself too.
 	h := s.Host(4)
 	if out, err := s.Exec(t, h, "web", "get", "http://web:8080/", "40"); err != nil || len(harness.HelloFrom.FindAllString(out, -1)) != 40 {
