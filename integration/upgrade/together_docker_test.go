@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"fmt"
 	"maps"
 	"net/http"
 	"os"
@@ -97,7 +98,10 @@ func (u *upgrade) restoreBackup(file string) {
 	}
 	harness.Shoal(u.t, u.worker, "restore", "--key-file", file+".key", file)
 	maps.DeleteFunc(u.objects, func(path string, _ any) bool { return strings.HasPrefix(path, "/configs/write") })
-	u.checkObjects(u.worker, "Status", "DesiredState") // the backup's nodes are down
+	u.checkObjects(u.worker, "Status", "DesiredState", "JoinTokens") // the backup's nodes are down
+	if token := harness.Shoal(u.t, u.worker, "join-token", "-q", "worker"); strings.Contains(fmt.Sprint(u.objects["/swarm"]), token) {
+		u.t.Error("the restore on a new host has kept the join token")
+	}
 	u.checkSecret(u.worker)
 	u.checkLevel(u.worker, api.OldestLevel)
 }
