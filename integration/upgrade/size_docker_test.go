@@ -46,6 +46,9 @@ func TestThirtyHosts(t *testing.T) {
 	const managers = 3
 	hosts := harness.Setting(t, "SHOAL_HOSTS", 30)
 	c := &largeCluster{upgrade: newReleasedCluster(t, lastRelease, hosts, managers, lab.HostConfig{Engine: "newest"}), replicas: hosts}
+	for _, h := range c.managers {
+		h.Daemon().Favor()
+	}
 	c.deploy(c.released, 1)
 	tasks := harness.TaskIDs(c.converged())
 
@@ -86,6 +89,9 @@ func (c *largeCluster) converged() []swarm.Task {
 func (c *largeCluster) upgradeAll() {
 	for _, h := range c.Hosts() {
 		c.swapDaemon(h, c.current)
+		if slices.Contains(c.managers, h) {
+			h.Daemon().Favor()
+		}
 		harness.WaitFor(c.t, h.Name+" to have a session", func() (string, bool) {
 			out, err := h.Shoal(c.t.Context(), "status")
 			return fmt.Sprint(out, err), err == nil
