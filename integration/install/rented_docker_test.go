@@ -177,8 +177,8 @@ func TestClosedClusterPort(t *testing.T) {
 	r.laptop.succeeds("shoal cluster create admin@h1 admin@h2 admin@h3 2>advice; cat advice",
 		"iptables blocks port 2377/tcp with the rule", "has 1 of the expected 3 managers")
 	r.hosts[2].succeeds("iptables -D" + rule)
-	r.laptop.succeeds(r.laptop.succeeds(`sed -n "s/.*and run '\(.*\)' and '\(.*\)'/\1; \2/p" advice`), "joining as a worker at "+r.Host(3).Addr)
-	r.laptop.succeeds("shoal node promote h2 h3")
+	r.laptop.succeeds(r.laptop.succeeds(`sed -n "s/.*and run '\(.*\)' and '\(.*\)'/\1; \2/p" advice`),
+		"joining as a manager at "+r.Host(3).Addr, "admin@h2: promoting it to a manager")
 	r.laptop.eventually(nodeTable + " | sed -n 's/^h[123] Ready //p' | sort | xargs | grep -Fx 'Leader. Reachable. Reachable.'")
 
 	r.hosts[0].succeeds("systemctl stop shoal")
