@@ -50,7 +50,7 @@ func (*slowDispatch) AddSampleWithLabels(key []string, _ float32, _ []gometrics.
 	}
 }
 
-// G19
+// G19: raft ignores an acknowledgement that arrives before it counts the new voter.
 func TestPromotionCommitsAfterAnEarlyAcknowledgement(t *testing.T) {
 	config := &gometrics.Config{FilterDefault: true, TimerGranularity: time.Millisecond}
 	_, err := gometrics.NewGlobal(config, &slowDispatch{})

@@ -58,7 +58,7 @@ func readFull(buffer []byte) bool {
 	for len(buffer) > 0 {
 		n, err := syscall.Read(pipe, buffer)
 		switch {
-		case err == syscall.EINTR: //nolint:errorlint // syscall does not wrap its errors
+		case err == syscall.EINTR:
 		case err != nil, n == 0:
 			return false
 		default:
